@@ -471,13 +471,13 @@ class Session(Monitor):
         """The action that rolls back the newest change of this session that is still in effect."""
         return self._reversals.find_next(self.run, self.assess_last_change())
 
-    def take_regression_warning(self) -> str:
+    def take_regression_warning(self) -> str | None:
         """What is worse since the last change, if that may be the reason; only once for each change."""
         report = None if self._warned_run is self.run else self.assess_last_change()
         if report is None or not is_change_to_blame(report, self.snapshot):
-            return ""
+            return None
         self._warned_run = self.run
-        return report.summary
+        return report.summary or None
 
     async def describe_leftovers(self) -> tuple[str, ...]:
         """A heading, and one line for each change of this operator that is still in effect; empty if there is none."""
@@ -554,17 +554,17 @@ class Session(Monitor):
         """Set the states of the running runbook again after a reload; a running change does that itself."""
         return None if self.active_run else await restore_held_servers(self._make_live_cluster(), reason)
 
-    async def end_downtime(self, plan: Plan, reason: str) -> str:
+    async def end_downtime(self, plan: Plan, reason: str) -> str | None:
         """Turn the downtime holds that a runbook with this change leaves behind into ordinary ones.
 
-        Return why that has failed, or an empty text.
+        Return why that has failed, or None.
         """
         return await end_downtime_marks(self._make_live_cluster(), plan, reason)
 
-    async def record_manual_downtime(self, reason: str, *, lasts: bool) -> str:
+    async def record_manual_downtime(self, reason: str, *, lasts: bool) -> str | None:
         """Hold all servers while the operator keeps clients out, or end that.
 
-        Return why it failed, or an empty text.
+        Return why it failed, or None.
         """
         return await record_manual_downtime(self._make_live_cluster(), reason, lasts=lasts)
 
@@ -617,9 +617,9 @@ class Session(Monitor):
         if self._copier:
             await self._copier.close()
 
-    def _describe_active_run(self) -> str:
+    def _describe_active_run(self) -> str | None:
         run = self.active_run
-        return f"another change is running: {run.plan.title}. Try again when it has ended" if run else ""
+        return f"another change is running: {run.plan.title}. Try again when it has ended" if run else None
 
     def _execute(
         self, mode: RunMode, plan: Plan, confirmation: Confirmation, run: str | None = None, shown: Plan | None = None

@@ -42,21 +42,21 @@ class AddressGuard:
         self._watch: MoveWatch | None = None
 
     @property
-    def failure(self) -> str:
-        """How clients have failed after the present step; empty if that has not been found."""
-        return self._watch.failure if self._watch else ""
+    def failure(self) -> str | None:
+        """How clients have failed after the present step; None if that has not been found."""
+        return self._watch.failure if self._watch else None
 
-    def find_failure(self, snapshot: Snapshot) -> str:
-        return self._watch.find_failure(snapshot) if self._watch else ""
+    def find_failure(self, snapshot: Snapshot) -> str | None:
+        return self._watch.find_failure(snapshot) if self._watch else None
 
-    async def find_rejoin_problem(self, op: Operation) -> str:
-        """Why the load balancer may not take addresses again; empty if it may (rule 1).
+    async def find_rejoin_problem(self, op: Operation) -> str | None:
+        """Why the load balancer may not take addresses again; None if it may (rule 1).
 
         While clients fail after a move, there is no time for it, and the former holder has just worked.
         """
         if not op.started_failover or self.failure:
-            return ""
-        return op.find_rejoin_problem(await self._poller.read_standbys()) or ""
+            return None
+        return op.find_rejoin_problem(await self._poller.read_standbys())
 
     @asynccontextmanager
     async def watch_step(self, step: Step) -> AsyncIterator[None]:
@@ -77,21 +77,21 @@ class AddressGuard:
         if self._watch:
             await self._watch.wait_for_decision()
 
-    async def find_detour_problem(self, node: str) -> str:
+    async def find_detour_problem(self, node: str) -> str | None:
         """Why the addresses of this load balancer must stay there, after a new test of the standbys (rule 4)."""
-        return explain_missing_detour(await self._poller.read_standbys(), node) or ""
+        return explain_missing_detour(await self._poller.read_standbys(), node)
 
-    async def bring_addresses_back(self, number: int, undo: Operation) -> str:
+    async def bring_addresses_back(self, number: int, undo: Operation) -> str | None:
         """Return the addresses to their former holder, after the rollback has been sent (rule 3).
 
         Returns what is not as before the step. Raises LockLost.
         """
         node = undo.started_failover or undo.stopped_failover
         if not (self._watch and self.failure and node):
-            return ""
+            return None
         own = find_failover_status(self._watch.before, node)
         if own is None or not own.held_addresses:
-            return ""
+            return None
         began_s = time.monotonic()
         rivals = list_rivals(self._watch.before, own)
         for rival in rivals:
@@ -102,7 +102,7 @@ class AddressGuard:
         for rival in rivals:
             if not (result := await self._start_again(number, rival)).is_satisfied:
                 problems.append(f"{result.message}; run `start {rival.node}`")
-        return "; ".join(problems)
+        return "; ".join(problems) or None
 
     def _make_watch(self, step: Step) -> MoveWatch | None:
         op = step.op

@@ -24,7 +24,7 @@ from console.cluster.routing.downtime import is_in_downtime, list_downtime_holds
 from console.cluster.snapshot import Admin, Hold
 from console.ports.protocols import Refused, Unclear
 
-Work = Callable[[Run, ClusterLock], Awaitable[str]]
+Work = Callable[[Run, ClusterLock], Awaitable[str | None]]
 """Work that is done under the lock. It returns why it has failed; empty if it has not."""
 
 
@@ -38,9 +38,9 @@ async def restore_held_servers(cluster: LiveCluster, reason: str) -> tuple[Outco
             return None
         description = describe_restore(op)
 
-        async def restore(run: Run, lock: ClusterLock) -> str:
+        async def restore(run: Run, lock: ClusterLock) -> str | None:
             answer = await OperationSender(run, cluster, lock).send_again(op, description)
-            return "" if answer.accepted else answer.message
+            return None if answer.accepted else answer.message or None
 
         plan = next(plan for server, plan in plans.items() if find_lost_states(snapshot, [server]))
         result = await _work_with_lock(cluster, plan, reason, description, restore)
@@ -48,15 +48,15 @@ async def restore_held_servers(cluster: LiveCluster, reason: str) -> tuple[Outco
         return result
 
 
-async def end_downtime_marks(cluster: LiveCluster, plan: Plan, reason: str) -> str:
-    """Make ordinary holds of those of a downtime, unless it still lasts; return why that has failed, or nothing."""
+async def end_downtime_marks(cluster: LiveCluster, plan: Plan, reason: str) -> str | None:
+    """Make ordinary holds of those of a downtime, unless it still lasts; return why that has failed, or None."""
     async with cluster.lock_queue:
         store = cluster.lease_store
         snapshot = cluster.poller.snapshot()
         if store is None or snapshot.expired_lease or not list_downtime_holds(snapshot) or is_in_downtime(snapshot):
-            return ""
+            return None
 
-        async def end_marks(run: Run, lock: ClusterLock) -> str:
+        async def end_marks(run: Run, lock: ClusterLock) -> str | None:
             await refresh_maintenance_holds(cluster, lock)
             current = cluster.poller.snapshot()
             if current.holds_problem:
@@ -65,16 +65,16 @@ async def end_downtime_marks(cluster: LiveCluster, plan: Plan, reason: str) -> s
                 await lock.check_held()
                 await store.hold(replace(hold, is_downtime=False))
             await refresh_maintenance_holds(cluster, lock)
-            return ""
+            return None
 
         outcome, message = await _work_with_lock(cluster, plan, reason, "recording the end of the downtime", end_marks)
         if outcome is Outcome.DONE:
-            return ""
+            return None
         return f"{message}. Consoles show the downtime until `ready` has returned all servers"
 
 
-async def record_manual_downtime(cluster: LiveCluster, reason: str, *, lasts: bool) -> str:
-    """Begin or end a downtime behind a load balancer that is not managed; return why that has failed, or nothing.
+async def record_manual_downtime(cluster: LiveCluster, reason: str, *, lasts: bool) -> str | None:
+    """Begin or end a downtime behind a load balancer that is not managed; return why that has failed, or None.
 
     Each server gets the hold of a stop, so that no console advises its start, and `start` can end a forgotten one.
     """
@@ -82,9 +82,9 @@ async def record_manual_downtime(cluster: LiveCluster, reason: str, *, lasts: bo
         store = cluster.lease_store
         snapshot = cluster.poller.snapshot()
         if store is None or not snapshot.unmanaged_balancer or lasts == bool(list_downtime_holds(snapshot)):
-            return ""
+            return None
 
-        async def write_holds(run: Run, lock: ClusterLock) -> str:
+        async def write_holds(run: Run, lock: ClusterLock) -> str | None:
             await refresh_maintenance_holds(cluster, lock)
             current = cluster.poller.snapshot()
             if current.holds_problem:
@@ -97,13 +97,13 @@ async def record_manual_downtime(cluster: LiveCluster, reason: str, *, lasts: bo
                 elif not lasts and hold and hold.is_downtime:
                     await store.let_go(server.name)
             await refresh_maintenance_holds(cluster, lock)
-            return ""
+            return None
 
         description = f"recording the {'beginning' if lasts else 'end'} of the downtime"
         plan = Plan(action="maint", title=description, cluster=snapshot.cluster)
         outcome, message = await _work_with_lock(cluster, plan, reason, description, write_holds)
         if outcome is Outcome.DONE:
-            return ""
+            return None
         consequence = "Tell your colleagues not to start a server" if lasts else "`start` ends it for each server"
         return f"{message}. {consequence}"
 
@@ -114,8 +114,8 @@ async def restore_shutdown_wait(cluster: LiveCluster, closed: RunState, reason: 
     if change is None:
         return
 
-    async def restore(run: Run, lock: ClusterLock) -> str:
-        return await ShutdownWait(run, cluster, OperationSender(run, cluster, lock)).restore(change) or ""
+    async def restore(run: Run, lock: ClusterLock) -> str | None:
+        return await ShutdownWait(run, cluster, OperationSender(run, cluster, lock)).restore(change) or None
 
     description = f"restoring the wait of {change.member} at shutdown"
     plan = Plan(action=closed.action, target=closed.target, title=description, cluster=closed.cluster)

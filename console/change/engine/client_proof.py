@@ -248,15 +248,15 @@ class ClientProof:
     def _count_answers(self) -> int:
         return self._poller.observe().availability.requests.totals.answered
 
-    async def _find_standby_fault(self, plan: Plan, has_failed_before: bool) -> str:
-        """The fault of a reloaded standby; empty if it has none (rule 6)."""
+    async def _find_standby_fault(self, plan: Plan, has_failed_before: bool) -> str | None:
+        """The fault of a reloaded standby; None if it has none (rule 6)."""
         host = find_failover_status(self.before, plan.target)
         if host is None or host.held_addresses or not any(step.op.reloaded_service for step in plan.steps):
-            return ""
+            return None
         if not (has_failed_before or (host.standby_result and host.standby_result.has_passed)):
-            return ""
+            return None
         tested = find_failover_status(await self._poller.read_standbys(), plan.target)
-        return (tested and tested.standby_fault) or ""
+        return tested.standby_fault if tested else None
 
 
 async def _contain_plugin_errors(test: Awaitable[ClientResult]) -> ClientResult:

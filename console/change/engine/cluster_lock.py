@@ -99,7 +99,7 @@ class ClusterLock:
         self.without_lease = False
         self._run.is_in_background = True
 
-    async def try_to_resume(self) -> str:
+    async def try_to_resume(self) -> str | None:
         """Acquire the lock again; return why that is not possible now (rule 6). Raises JournalError."""
         if cooldown := self._describe_cooldown():
             return cooldown
@@ -118,7 +118,7 @@ class ClusterLock:
                     return f"cannot acquire the lease: {problem}"
                 self.without_lease = True
             self._run.is_in_background = False
-        return ""
+        return None
 
     async def check_held(self, step: int | None = None, *, changes_set: bool = False) -> None:
         """Make sure that the run still holds the lock. Raises LockLost or JournalError.
@@ -218,8 +218,8 @@ class ClusterLock:
         )
         return self._lease
 
-    def _describe_cooldown(self) -> str:
-        """Why the last change of the replica set delays this run; empty if it does not (rules 4 and 6).
+    def _describe_cooldown(self) -> str | None:
+        """Why the last change of the replica set delays this run; None if it does not (rules 4 and 6).
 
         It is read without the lease, so that this wait holds up no other change.
         """
@@ -228,7 +228,7 @@ class ClusterLock:
         block_s = self._cluster.safety_settings.block_s
         reconfigures = any(step.op.causes_election for step in run.plan.steps[run.step :])
         if not reconfigures or change is None or change.run == run.id or change.ago_s >= block_s:
-            return ""
+            return None
         left = format_rounded_duration(max(1.0, block_s - change.ago_s))
         return f"the replica set has just been changed ({change.what} by {change.by}); {left} of the pause are left"
 

@@ -20,15 +20,15 @@ from console.change.engine.run import Run, RunRefused
 from console.change.values.plan import Plan
 
 
-def describe_worsening(confirmed: Plan, fresh: Plan) -> str:
-    """How the fresh plan is worse than the confirmed one, or why it asks for another name; empty if neither holds."""
+def describe_worsening(confirmed: Plan, fresh: Plan) -> str | None:
+    """How the fresh plan is worse than the confirmed one, or why it asks for another name; None if neither holds."""
     needs_another_name = confirmed.text_to_type not in (fresh.text_to_type, confirmed.cluster) and fresh.text_to_type
-    new_name = f"this plan now {fresh.risk_description}" if needs_another_name else ""
+    new_name = f"this plan now {fresh.risk_description}" if needs_another_name else None
     return _describe_further_harm(confirmed, fresh) or new_name
 
 
-def _describe_further_harm(confirmed: Plan, fresh: Plan) -> str:
-    """The further harm that the fresh plan does, as a clause; empty if there is none (rule 3)."""
+def _describe_further_harm(confirmed: Plan, fresh: Plan) -> str | None:
+    """The further harm that the fresh plan does, as a clause; None if there is none (rule 3)."""
     then = confirmed.impact
     now = fresh.impact
     if now.deletes_more_than(then) and then.deleted:
@@ -36,7 +36,7 @@ def _describe_further_harm(confirmed: Plan, fresh: Plan) -> str:
     if now.is_worse_than(then):
         before, after = (f"{impact.description} ({impact.summary})" for impact in (then, now))
         return f"this plan was {before}, and is now {after}"
-    return f"this plan now {fresh.risk_description}" if fresh.overrules_other_hold_than(confirmed) else ""
+    return f"this plan now {fresh.risk_description}" if fresh.overrules_other_hold_than(confirmed) else None
 
 
 def check_confirmation(run: Run, lock: ClusterLock, current: Plan) -> None:

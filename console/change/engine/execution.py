@@ -102,7 +102,7 @@ async def _record_consequences(
         if mode is not RunMode.ROLL_BACK:
             message += await clear_spare_flag(run)
             note = describe_remaining_clients(run.plan, cluster.poller.snapshot())
-            run.remaining_clients_note = note if outcome is Outcome.DONE else ""
+            run.remaining_clients_note = note if note and outcome is Outcome.DONE else ""
     elif runner.ender.has_taken_detour:
         message += await record_maintenance_holds(run, cluster, lock, rolled_back=False)
     elif runner.ender.failure and (advice := _suggest_repair(cluster.poller.snapshot(), run.plan)):
@@ -123,10 +123,10 @@ async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: Cluste
     return 1
 
 
-def _suggest_repair(snapshot: Snapshot, plan: Plan) -> str:
-    """The first advice that an action gives after this plan has failed; empty if there is none."""
+def _suggest_repair(snapshot: Snapshot, plan: Plan) -> str | None:
+    """The first advice that an action gives after this plan has failed; None if there is none."""
     suggestions = (action.suggest_after_failure(snapshot, plan) for action in ACTIONS)
-    return next(filter(None, suggestions), "")
+    return next(filter(None, suggestions), None)
 
 
 def _list_reads_for_proofs(plan: Plan) -> ExtraReads:

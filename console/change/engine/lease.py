@@ -129,8 +129,8 @@ class HeldLease:
 
         return write
 
-    async def read_loss_reason(self, changes_set: str = "") -> str:
-        """Why the lease is lost, as the set reports it; empty while this run holds it.
+    async def read_loss_reason(self, changes_set: str = "") -> str | None:
+        """Why the lease is lost, as the set reports it; None while this run holds it.
 
         While the set does not answer, the lease is valid until it expires: no other run can acquire it before.
         """
@@ -144,7 +144,7 @@ class HeldLease:
             problem = str(error)
         if not self._loss_reason and (time.monotonic() > self._expires_s or (changes_set and not renewed)):
             return f"the loss of the lease: it could not be renewed: {problem}"
-        return self._loss_reason
+        return self._loss_reason or None
 
     async def release(self) -> None:
         """Release the lease; if that fails within RELEASE_TIMEOUT_S, it expires."""

@@ -83,7 +83,7 @@ class MoveWatch:
         """Prepare the probes. A `joining_node` cannot be the cause of a failure while it has no address."""
         self._joining_node = joining_node
         self.before = poller.snapshot()
-        self.failure = ""
+        self.failure: str | None = None
         """The first result of `find_failure` that was not empty."""
         self._poller = poller
         routers = (router for b in self.before.balancers if b.failover for router in b.failover.routers)
@@ -102,8 +102,8 @@ class MoveWatch:
                 tasks.start(f"probing {series.name}", series.send_forever())
             yield
 
-    def find_failure(self, snapshot: Snapshot) -> str:
-        """How clients fail; empty if they do not."""
+    def find_failure(self, snapshot: Snapshot) -> str | None:
+        """How clients fail; None if they do not."""
         self.failure = self.failure or self._judge(snapshot)
         return self.failure
 
@@ -121,9 +121,9 @@ class MoveWatch:
         """Wait, after the rollback, until no probe is interrupted any more."""
         await wait_until(lambda: not any(series.is_interrupted for series in self._series), MAX_DECISION_TIME_S)
 
-    def _judge(self, snapshot: Snapshot) -> str:
+    def _judge(self, snapshot: Snapshot) -> str | None:
         if (joining := find_failover_status(snapshot, self._joining_node)) and not joining.held_addresses:
-            return ""
+            return None
         routes = self._list_routes_of_new_holders(snapshot)
         serves_clients = any(r.traffic and r.traffic.succeeded_per_s > MIN_CLIENT_REQUESTS_PER_S for r in routes)
         for series in (series for series in self._series if series.is_interrupted):
@@ -131,9 +131,9 @@ class MoveWatch:
             if not serves_clients or series.wrong_answers >= MIN_WRONG_ANSWERS:
                 return f"{series.name}: {hide_secrets(reply.reason) if reply else 'no answer'}"
         if self.before.availability.requests.is_failing:
-            return ""
+            return None
         failing = (route for route in routes if route.fault is Fault.ERRORS and affects_clients(route, snapshot))
-        return next((f"the new holder counts errors in {route.name}" for route in failing), "")
+        return next((f"the new holder counts errors in {route.name}" for route in failing), None)
 
     def _list_routes_of_new_holders(self, snapshot: Snapshot) -> list[Route]:
         routes: list[Route] = []

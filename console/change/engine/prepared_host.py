@@ -25,11 +25,11 @@ TIMEOUT_S = 15.0
 WAY_ON = "With `--prepare no`, the plan prints the commands, so that you can prepare the host and examine it"
 
 
-async def check_prepared_host(run: Run, cluster: LiveCluster) -> str:
-    """Why the node must not join; empty if it may. The run then has the checks of the new plan."""
+async def check_prepared_host(run: Run, cluster: LiveCluster) -> str | None:
+    """Why the node must not join; None if it may. The run then has the checks of the new plan."""
     confirmed = run.plan
 
-    async def find_problem() -> str:
+    async def find_problem() -> str | None:
         snapshot = await read_for_plan(confirmed, cluster)
         try:
             fresh = cluster.planner(snapshot, confirmed.action, confirmed.target, {**confirmed.parameters, **BY_HAND})
@@ -38,11 +38,11 @@ async def check_prepared_host(run: Run, cluster: LiveCluster) -> str:
         if problem := describe_blocking_checks(fresh.blocking_checks) or describe_worsening(confirmed, fresh):
             return f"{problem}. {WAY_ON}"
         run.plan = replace(confirmed, checks=fresh.checks)
-        return ""
+        return None
 
     problem = await wait_until(find_problem, TIMEOUT_S, holds=lambda text: not text, stop=lambda _: run.stopped_by)
     shown = {check.name for check in confirmed.checks if not check.ok}
     for check in (check for check in run.plan.checks if not check.ok and check.name not in shown):
         await cluster.record(run, events.StepWarning(message=check.describe()), step=confirmed.preparation_length)
         await run.emit(EventKind.STEP_STARTED, None, f"warning: {check.describe()}")
-    return problem
+    return problem or None

@@ -67,8 +67,8 @@ def can_roll_back(plan: Plan, last: int) -> bool:
     return not any(prevents_rollback(plan, step) for step in plan.steps[:last])
 
 
-def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -> str:
-    """Why the run cannot be rolled back; empty when it can."""
+def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -> str | None:
+    """Why the run cannot be rolled back; None when it can."""
     for seen in observations:
         step = plan.steps[seen.step - 1]
         if prevents_rollback(plan, step) and seen.state is not StepState.NOT_APPLIED:
@@ -76,7 +76,7 @@ def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -
         # The failover service may run although no address has followed.
         if prevents_rollback(plan, step) and step.op.started_failover and not seen.is_unchanged:
             return f"step {seen.step} is partly applied and cannot be rolled back: {step.undo_note}"
-    return ""
+    return None
 
 
 def is_last_operation_settled(plan: Plan, observations: Sequence[StepObservation]) -> bool:

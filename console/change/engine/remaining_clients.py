@@ -18,29 +18,30 @@ from console.cluster.snapshot.services import list_service_nodes
 WITHDRAWALS = (Effect.DRAIN, Effect.MAINT)
 
 
-def describe_remaining_clients(plan: Plan, snapshot: Snapshot) -> str:
-    """The requests that can still reach a server that was taken out, or that a ready one does not get; else empty."""
+def describe_remaining_clients(plan: Plan, snapshot: Snapshot) -> str | None:
+    """The requests that can still reach a server that was taken out, or that a ready one does not get; else None."""
     server = snapshot.find_app_server(plan.target)
     if server is None:
-        return ""
+        return None
     if plan.effect in WITHDRAWALS:
-        return describe_remaining_requests(server) or ""
+        return describe_remaining_requests(server)
     if plan.effect is Effect.READY and (reduced_share := describe_reduced_share(server)):
         return reduced_share
-    return (describe_kept_connections(snapshot, server) or "") if find_returned_server(snapshot, plan) else ""
+    return describe_kept_connections(snapshot, server) if find_returned_server(snapshot, plan) else None
 
 
-def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str:
-    """Why the change of a server does not hold for the clients of a load balancer; empty if it does.
+def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str | None:
+    """Why the change of a server does not hold for the clients of a load balancer; None if it does.
 
     A silent load balancer without a virtual address can never be proved to be off, so the operator's word counts.
     """
     name = plan.target
     if plan.effect.stops_service or snapshot.find_balancer(name):
-        return ""
+        return None
     server = snapshot.find_app_server(name)
     if server and plan.effect in WITHDRAWALS and any(map(gets_unwanted_requests, server.entries)):
-        return (describe_remaining_requests(server) or "").removesuffix(".")
+        sentences = describe_remaining_requests(server)
+        return sentences.removesuffix(".") if sentences else None
     if is_served_elsewhere(snapshot) and _is_change_of_pools(plan, snapshot):
         return (
             "clients use a load balancer outside the cluster file, where nothing was changed. "
@@ -54,7 +55,7 @@ def describe_missed_clients(plan: Plan, snapshot: Snapshot) -> str:
         if is_used or (is_used is None and balancer.failover):
             missed.append(balancer.name)
     if not missed:
-        return ""
+        return None
     balancers = join_names(missed)
     problem = f"it may not apply to the clients of {balancers}"
     if plan.effect.takes_out_of_service:

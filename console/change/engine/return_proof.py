@@ -20,19 +20,19 @@ MAX_WAIT_S = 30.0
 """The longest wait for DNS to list a server that has just started, and for the next answer of an agent."""
 
 
-async def describe_failed_return(plan: Plan, cluster: LiveCluster) -> str:
-    """Why the server gets no requests in any backend; empty if it can, or if the plan leaves it out of service."""
+async def describe_failed_return(plan: Plan, cluster: LiveCluster) -> str | None:
+    """Why the server gets no requests in any backend; None if it can, or if the plan leaves it out of service."""
     if plan.effect not in (Effect.READY, Effect.START):
-        return ""
+        return None
     snapshot = cluster.poller.snapshot()
     if missing := _describe_missing_slot(plan, snapshot):  # also that of another server of the target's service
         return missing
     server = snapshot.find_app_server(plan.target)
     if server is None:
-        return ""
+        return None
     is_returned = plan.hold is not None and any(step.op.new_admin_state for step in plan.steps)
     if not is_returned and server.admin_states != {Admin.READY}:
-        return ""
+        return None
     intervals_s = (entry.agent_interval_s for entry in server.entries if entry.agent and plan.steps)
     return await wait_until(
         lambda: _describe_obstacle(cluster.poller.snapshot().find_app_server(plan.target)),
@@ -42,14 +42,14 @@ async def describe_failed_return(plan: Plan, cluster: LiveCluster) -> str:
     )
 
 
-def _describe_missing_slot(plan: Plan, snapshot: Snapshot) -> str:
+def _describe_missing_slot(plan: Plan, snapshot: Snapshot) -> str | None:
     """Why a step that has waited for DNS has failed, if that is still so. The run has continued after it."""
     for step in plan.steps:
         if step.failure_warning and isinstance(step.proof, ServesTraffic):
             result = step.proof.evaluate(snapshot, inf)
             if not result.is_satisfied:
                 return f"{result.message}. Check its record in DNS; `watchkeeper check` shows what else keeps it out"
-    return ""
+    return None
 
 
 def _describe_obstacle(server: AppServer | None) -> str:

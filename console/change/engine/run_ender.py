@@ -110,7 +110,7 @@ class RunEnder:
         service = self._guards.service
         signal = replace(signal, is_resumed_after_failure=self._run.has_failed_client_proof)
         if can_use_detour(plan, number, signal):
-            signal = replace(signal, detour_reason=await self._find_detour_reason(signal))
+            signal = replace(signal, detour_reason=await self._find_detour_reason(signal) or "")
         signal = replace(
             signal, can_run_be_cause=service.can_be_cause(), has_returned_server=service.returned_server is not None
         )
@@ -119,13 +119,13 @@ class RunEnder:
         would_outage_matter = choose_ending(plan, number, outage) != choose_ending(plan, number, signal)
         return outage if would_outage_matter and await service.may_have_stopped_service() else signal
 
-    async def _find_detour_reason(self, signal: Signal) -> str:
-        """How clients fail; empty if they do not, or if the standby must not get them."""
+    async def _find_detour_reason(self, signal: Signal) -> str | None:
+        """How clients fail; None if they do not, or if the standby must not get them."""
         is_measured = signal.kind is SignalKind.CLIENTS_FAIL
         failure = signal.message if is_measured else (await self._guards.measure_clients()).failure
         if not failure or await self._guards.addresses.find_detour_problem(self._run.plan.target):
-            return ""
-        return failure
+            return None
+        return failure or None
 
     async def _report_failure(self, number: int, reason: str) -> None:
         self.failure = reason

@@ -25,32 +25,32 @@ async def settle_state_files(run: Run, cluster: LiveCluster, lock: ClusterLock) 
     return message
 
 
-async def _release_serving_servers(name: str, cluster: LiveCluster, sender: OperationSender) -> str:
+async def _release_serving_servers(name: str, cluster: LiveCluster, sender: OperationSender) -> str | None:
     """Remove the servers that clients now depend on from a stopped load balancer's state file; return any problem.
 
     This follows the last proof, so that a server whose `ready` is rolled back keeps its saved state.
     """
     plugin = cluster.plugins.get_balancer(name)
     if not isinstance(plugin, SavesStates):
-        return ""
+        return None
     serving = [entry for server in cluster.poller.observe().app_servers for entry in server.entries if entry.serving]
     try:
         if not (servers := tuple(await plugin.find_saved_servers(serving))):
-            return ""
+            return None
         description = f"removing {join_names(server for _, server in servers)} from the state file of {name}"
         answer = await sender.send_again(RemoveSavedStates(name, servers), description)
     except (Refused, LockLost) as problem:
         return str(problem)
-    return "" if answer.accepted else answer.message
+    return None if answer.accepted else answer.message or None
 
 
-async def describe_unsaved_state(plan: Plan, cluster: LiveCluster) -> str:
-    """Why the next reload would change the state of the run's server; empty if it would not, or if that was known."""
+async def describe_unsaved_state(plan: Plan, cluster: LiveCluster) -> str | None:
+    """Why the next reload would change the state of the run's server; None if it would not, or if that was known."""
     if not _list_unsaved_entries(plan, cluster.poller.observe()):
-        return ""
+        return None
     # The last read may have begun before the write.
     if not (entries := _list_unsaved_entries(plan, await cluster.poller.refresh(background=False))):
-        return ""
+        return None
     balancers = join_names(entry.balancer for entry in entries)
     return f"the state was not saved on {balancers}, so a reload can revert it. `watchkeeper check` shows what to do"
 

@@ -93,10 +93,10 @@ class ServiceGuard:
         """Whether the other servers have been seen not to carry the load of the target."""
         return self._overload.overload is not None
 
-    def describe_server_failure(self) -> str:
-        """How the server that this run has returned fails its clients; empty if it does not."""
+    def describe_server_failure(self) -> str | None:
+        """How the server that this run has returned fails its clients; None if it does not."""
         server = self.returned_server
-        return (server.describe_failure(self._poller.observe()) or "") if server else ""
+        return server.describe_failure(self._poller.observe()) if server else None
 
     def note_operation(self, op: Operation) -> None:
         """Note an operation before it is sent, so that all requests to a server that it returns count (rule 8)."""
@@ -106,17 +106,17 @@ class ServiceGuard:
         if op.new_admin_state is Admin.READY and (returns_node(plan) or plan.effect is Effect.ADD) and server:
             self._run.returned_server = ReturnedServer(name=server.name, before=snapshot)
 
-    async def watch_rolled_back_server(self, before: Snapshot) -> str:
-        """How the server that a rollback has restarted and returned fails its clients; empty if it does not.
+    async def watch_rolled_back_server(self, before: Snapshot) -> str | None:
+        """How the server that a rollback has restarted and returned fails its clients; None if it does not.
 
         A new process loads the files as they are now. `before` is the cluster right before the return.
         """
         server = before.find_server_of_service(self._run.plan.target)
         if server is None or server.name in self._baseline.faults:
-            return ""
+            return None
         returned = ReturnedServer(name=server.name, before=before)
         await self._wait_for_requests(returned)
-        return returned.describe_failure(self._poller.observe()) or ""
+        return returned.describe_failure(self._poller.observe())
 
     def note_proof_result(self, step: Step, result: ProofResult) -> None:
         """Note each evaluation of a step's proof, so that the requests count from when it has begun to hold."""
@@ -162,10 +162,10 @@ class ServiceGuard:
         """Whether the time for an announced interruption still runs, and the operator still waits."""
         return time.monotonic() < self._tolerated_until_s and not self._run.stopped_by
 
-    def find_regression(self, snapshot: Snapshot) -> str:
-        """What has got worse, beyond what was announced; empty if nothing has, or if rule 4 applies."""
+    def find_regression(self, snapshot: Snapshot) -> str | None:
+        """What has got worse, beyond what was announced; None if nothing has, or if rule 4 applies."""
         if self._must_return_node():
-            return ""
+            return None
         harm = self._compare(snapshot)
         now_s = time.monotonic()
         # The counters may show the errors of an interruption a few seconds after writes have recovered.
@@ -176,36 +176,36 @@ class ServiceGuard:
             self._recovered_at_s = inf
         elif self._interrupted:
             self._recovered_at_s = min(self._recovered_at_s, now_s)
-        return ""
+        return None
 
-    def find_reason_to_roll_back(self, step: Step, snapshot: Snapshot, answered_s: float) -> str:
-        """Return the regression that the rollback of an unproved step may end; empty if there is none.
+    def find_reason_to_roll_back(self, step: Step, snapshot: Snapshot, answered_s: float) -> str | None:
+        """Return the regression that the rollback of an unproved step may end; None if there is none.
 
         `answered_s` is when its operation was answered, by the monotonic clock.
         """
         since_s = time.monotonic() - answered_s
         if since_s < ERROR_REPORTING_DELAY_S:
-            return ""
+            return None
         if step.op.reloaded_service and self._run.plan.detour:
-            return self.find_regression(snapshot) if self.can_be_cause() else ""
+            return self.find_regression(snapshot) if self.can_be_cause() else None
         if step.undo is None or step.undo.is_wait:
-            return ""
+            return None
         if step.op.stopped_service:
             result = step.proof.evaluate(snapshot, since_s)
             if not result.is_satisfied and not result.is_data_missing:
                 return self._compare(snapshot)  # something else was stopped, so this is not the announced outage
         if not self.can_be_cause():
-            return ""
+            return None
         # A node that returns is needed all the more if others fail.
         if self.returned_server:
-            return self.returned_server.describe_failure(snapshot) or ""
+            return self.returned_server.describe_failure(snapshot)
         is_return = step.undo.interrupts_service or step.op.started_service or step.op.new_admin_state is Admin.READY
         own_nodes = list_service_nodes(snapshot.nodes, self._run.plan.target)
         if is_return and not any(map(ServiceOutcomes.from_snapshot(snapshot).faults.get, own_nodes)):
-            return ""
+            return None
         return self.find_regression(snapshot)
 
-    async def watch_after_step(self, number: int, began_s: float) -> str:
+    async def watch_after_step(self, number: int, began_s: float) -> str | None:
         """Wait until the effect of a step that began at `began_s` (monotonic) is visible; return any regression."""
         steps = self._run.plan.steps
         op = steps[number - 1].op
@@ -220,10 +220,10 @@ class ServiceGuard:
         elif op.affects_clients and not self._is_proved_by_drain(steps, number):
             self._run.since_effect = self._since_proof
         if self._must_return_node(number) or self.describe_server_failure():
-            return ""
+            return None
         continues_in_next_step = number < len(steps) and not steps[number].op.affects_clients
         needs_requests = not _is_proved_in_maint(steps[number - 1])
-        harm = ""
+        harm: str | None = None
 
         def is_decided() -> bool:
             nonlocal harm
@@ -313,11 +313,11 @@ class ServiceGuard:
             due_s = began_s + (MAX_REFUSAL_WAIT_S if has_undecided_refusals(snapshot) else FAULT_CONFIRMATION_S)
         return bool(self._compare(snapshot)) or self._overload.has_first_signs or time.monotonic() < due_s
 
-    def _compare(self, snapshot: Snapshot) -> str:
+    def _compare(self, snapshot: Snapshot) -> str | None:
         """What has got worse since the first step, apart from what rules 5 to 7 and 9 ignore; or nothing."""
         plan = self._run.plan
         if is_outage_confirmed(plan):
-            return ""
+            return None
         is_repair = self._run.confirmation.is_repair
         ignored = {"requests"} if is_repair else set()
         changes_follow = any(not step.op.is_wait for step in plan.steps[self._run.step :])
@@ -334,7 +334,7 @@ class ServiceGuard:
         if "requests" not in ignored:
             self._overload.add_reading(snapshot, time.monotonic())
         regressions = list_regressions(self._baseline, ServiceOutcomes.from_snapshot(snapshot), ignored)
-        return "; ".join(filter(None, (self._overload.overload, *regressions)))
+        return "; ".join(filter(None, (self._overload.overload, *regressions))) or None
 
 
 def _is_proved_in_maint(step: Step) -> bool:

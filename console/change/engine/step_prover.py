@@ -121,7 +121,7 @@ class StepProver:
         reader = ProofEvaluator(wait.proof, self._cluster, time.monotonic(), wait.timeout_s)
         return await self._prove(number, wait, reader, WaitProgress(self._run, number))
 
-    async def finish_requests(self, number: int) -> str:
+    async def finish_requests(self, number: int) -> str | None:
         """Repeat the wait for sessions before a server that may have had traffic again is stopped.
 
         Return what is left then.
@@ -129,12 +129,12 @@ class StepProver:
         waits = [step for step in self._run.plan.steps[:number] if step.proof.waits_for_sessions]
         wait = waits[-1] if waits else self._plan_wait(self._run.plan.steps[number - 1].timeout_s)
         if wait is None:
-            return ""
+            return None
         await self._run.emit(EventKind.STEP_STARTED, number, wait.description)
         reader = ProofEvaluator(wait.proof, self._cluster, time.monotonic(), wait.timeout_s)
         evaluate = partial(reader.evaluate, sessions_ended=bool(self._forced_step))
         result = await wait_until(evaluate, wait.timeout_s, holds=is_satisfied)
-        return "" if result.is_satisfied else result.message
+        return None if result.is_satisfied else result.message or None
 
     def _plan_wait(self, deadline_s: float) -> Step | None:
         """Return a wait for sessions, for a plan without one: in the pools where its target gets no new requests."""

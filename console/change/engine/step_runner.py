@@ -130,7 +130,7 @@ class StepRunner:
             await self.shutdown_wait.shorten(number, member)
         except LockLost as lost:
             self._run.stop(str(lost))
-        return await self._guards.gate.wait_before_step(number, first=number)
+        return await self._guards.gate.wait_before_step(number, first=number) or None
 
     async def _drain_member(self, number: int, wait: Step) -> Signal | None:
         """Why the step must not start after this wait; None if it may."""

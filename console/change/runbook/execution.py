@@ -284,16 +284,16 @@ class RunbookRun:
         elif results:
             raise RunStopped(reduce(join_sentences, results))
 
-    async def _end_downtime(self) -> str:
+    async def _end_downtime(self) -> str | None:
         """End the marks of the holds that stay; return why that has failed."""
         progress = self.progress
         if progress.runbook.has_manual_downtime and not progress.runbook.has_downtime:
             return await self._context.session.record_manual_downtime(progress.reason, lasts=False)
         if not progress.runbook.has_downtime:
-            return ""
+            return None
         changes = list_newest_changes(progress, read_change_records(self._context.journal, progress))
         plan = next((plan for _, _, plan in changes), None)
-        return await self._context.session.end_downtime(plan, progress.reason) if plan else ""
+        return await self._context.session.end_downtime(plan, progress.reason) if plan else None
 
     async def _run_stages(self) -> AsyncIterator[RunbookEvent]:
         if self._rollback_by:

@@ -534,7 +534,7 @@ class StageRunner:
                 async for event in self._follow_change(task, target, self._start(plan, "", "", confirmation)):
                     yield event
                 return
-            question = self._make_plan_question(task, target, plan, resume_id, lease_warning)
+            question = self._make_plan_question(task, target, plan, resume_id, lease_warning or "")
             answer = await self._answer_plan(question)
         if answer.choice == "skip" or answer.confirmation is None:
             yield await self._context.record_skip(task, answer)
@@ -563,9 +563,9 @@ class StageRunner:
             plan=plan,
             choices=("again", *self._choices),
             shown_plan=None if resume_id else ShownPlan(self._session, make_plan, plan),
-            warning=self._warn_of_command(task, target) if task.stage.runs_command else "",
+            warning=(self._warn_of_command(task, target) or "") if task.stage.runs_command else "",
             lease_warning=lease_warning,
-            cooldown_warning=self._warn_of_cooldown(plan, resume_id),
+            cooldown_warning=self._warn_of_cooldown(plan, resume_id) or "",
             overrules_only_own_run=overrules_only_own_run(plan, self._session.snapshot, self._progress),
         )
 
@@ -584,8 +584,8 @@ class StageRunner:
         with self.wait_for_person():
             return _raise_if_ended(question.task, await watch.ask_and_report_changes(question))
 
-    def _warn_of_command(self, task: StageTask, target: str) -> str:
-        """Why a person must confirm this very command or reboot; empty if nobody must."""
+    def _warn_of_command(self, task: StageTask, target: str) -> str | None:
+        """Why a person must confirm this very command or reboot; None if nobody must."""
         snapshot = self._session.snapshot
         for run in self._list_begun_commands(task, target):
             if run.run_id not in self._reported_run_ids and (warning := warn_of_earlier_start(run, snapshot)):
@@ -593,8 +593,8 @@ class StageRunner:
         if task.stage.reboot and (
             nodes := list_nodes_to_reboot(self._progress.runbook, snapshot, task, self._progress)
         ):
-            return warn_of_own_reboot(snapshot, nodes) or ""
-        return warn_of_shared_values(task, snapshot, self._progress) or ""
+            return warn_of_own_reboot(snapshot, nodes)
+        return warn_of_shared_values(task, snapshot, self._progress)
 
     def _list_begun_commands(self, task: StageTask, target: str = "") -> list[RunState]:
         """The newest run of this stage for the target, or for each, if it has sent a command. Raises JournalError."""
@@ -673,25 +673,25 @@ class StageRunner:
         if check.is_blocking and not is_unchanged:
             raise StageError(check.describe())
 
-    def _warn_of_missing_lease(self, plan: Plan, resume_id: str) -> str:
-        """Return the warning that a plan which may restore writes runs without the lease; empty if it does not.
+    def _warn_of_missing_lease(self, plan: Plan, resume_id: str) -> str | None:
+        """Return the warning that a plan which may restore writes runs without the lease; None if it does not.
 
         After a second fault, there may be no lease until this very node has returned, or is removed.
         """
         snapshot = self._session.snapshot
         may_cure = plan.effect.returns_to_service or find_action(plan.action).is_repair(snapshot)
         if not may_cure or measure_quorum(snapshot.replica_set).can_write:
-            return ""
+            return None
         required = self._session.find_required_confirmation(plan, resume_id)
-        return required.warning if required.without_lease else ""
+        return required.warning if required.without_lease else None
 
-    def _warn_of_cooldown(self, plan: Plan, resume_id: str) -> str:
-        """The warning of a recent change of the replica set; empty if this runbook has made it."""
+    def _warn_of_cooldown(self, plan: Plan, resume_id: str) -> str | None:
+        """The warning of a recent change of the replica set; None if this runbook has made it."""
         change = self._session.snapshot.last_replica_set_change
         if change is None or change.run in self._progress.action_run_ids.values():
-            return ""
+            return None
         required = self._session.find_required_confirmation(plan, resume_id)
-        return required.warning if required.skip_cooldown else ""
+        return required.warning if required.skip_cooldown else None
 
     async def _follow_change(
         self, task: StageTask, target: str, run: Run, *, is_new: bool = True

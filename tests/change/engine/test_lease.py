@@ -90,14 +90,14 @@ async def test_a_holder_that_slept_past_its_time_finds_it_lost_once_another_has_
 async def test_a_holder_that_slept_and_was_not_missed_goes_on(kept: Set) -> None:
     async with tenure(kept.console()) as held:
         kept.kept.advance_time(100)
-        assert await held.read_loss_reason() == ""
+        assert await held.read_loss_reason() is None
         assert (await kept.console().look()).lease is not None
 
 
 async def test_without_a_primary_it_is_ours_until_its_time_is_over_and_no_longer(kept: Set) -> None:
     async with tenure(kept.console(), ttl_s=1.0) as held:
         kept.leads = False
-        assert await held.read_loss_reason() == ""
+        assert await held.read_loss_reason() is None
         await asyncio.sleep(1.0)
         assert "could not be renewed: the replica set has no Primary" in await held.read_loss_reason()
 
@@ -111,7 +111,7 @@ class LostAnswers(MemoryLease):
 
 async def test_what_is_read_back_after_a_lost_answer_counts_only_as_long_as_it_stands(kept: Set) -> None:
     async with tenure(LostAnswers(kept.kept, lambda: True), ttl_s=1.0) as held:
-        assert await held.read_loss_reason() == ""
+        assert await held.read_loss_reason() is None
         assert "the loss of the lease: it could not be renewed" in await held.read_loss_reason("step-down db1")
         await asyncio.sleep(0.95)
         assert "the loss of the lease: it could not be renewed" in await held.read_loss_reason()
@@ -218,14 +218,14 @@ async def test_a_lease_is_trusted_from_its_last_renewal_until_shortly_before_it_
         left_s = (kept.kept.expires_at - datetime.now(UTC)).total_seconds()
         assert left_s > 7
         await asyncio.sleep(left_s - 1.5)
-        assert await held.read_loss_reason() == ""
+        assert await held.read_loss_reason() is None
         await asyncio.sleep(1)
         assert "could not be renewed" in await held.read_loss_reason()
 
 
 async def test_an_earlier_change_of_the_set_does_not_acknowledge_a_new_one(kept: Set) -> None:
     async with tenure(kept.console()) as held:
-        assert await held.read_loss_reason("step-down db1") == ""
+        assert await held.read_loss_reason("step-down db1") is None
         kept.kept.writes_take_effect = False
         assert "not acknowledged" in await held.read_loss_reason("step-down db2")
 
