@@ -379,7 +379,7 @@ async def test_the_plan_of_a_runbook_is_stale_if_its_impact_grew_but_not_if_it_b
     degraded = ShownPlan(session, make_plan, make_plan())
     session.picture = calm()
     degraded.recheck()
-    assert (degraded.stale_reason, degraded.plan.text_to_type) == ("", "app2")
+    assert (degraded.stale_reason, degraded.plan.text_to_type) == (None, "app2")
 
 
 @pytest.mark.thorough

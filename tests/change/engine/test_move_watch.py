@@ -18,12 +18,14 @@ pytestmark = [pytest.mark.virtual_time(step_s=0.5), pytest.mark.thorough]
     ("holder", "faulty", "fault", "failure"),
     [
         ("lb2", "lb2", Fault.ERRORS, "the new holder counts errors in app"),
-        ("lb2", "lb2", Fault.STALLED, ""),
-        ("lb2", "lb1", Fault.ERRORS, ""),
-        ("lb1", "lb1", Fault.ERRORS, ""),
+        ("lb2", "lb2", Fault.STALLED, None),
+        ("lb2", "lb1", Fault.ERRORS, None),
+        ("lb1", "lb1", Fault.ERRORS, None),
     ],
 )
-async def test_whose_errors_fail_a_move(tmp_path: Path, holder: str, faulty: str, fault: Fault, failure: str) -> None:
+async def test_whose_errors_fail_a_move(
+    tmp_path: Path, holder: str, faulty: str, fault: Fault, failure: str | None
+) -> None:
     async with memory_session(tmp_path, failover=True) as (session, _):
         watch = MoveWatch(session.poller)
     snapshot = watch.before

@@ -263,7 +263,7 @@ async def test_the_warning_after_a_change_is_given_once(tmp_path: Path, monkeypa
             await session.start(
                 session.make_plan("set-weight", "app2", {"weight": weight}), Confirmation("test")
             ).wait()
-            assert [session.take_regression_warning() for _ in range(2)] == [worse.summary, ""]
+            assert [session.take_regression_warning() for _ in range(2)] == [worse.summary, None]
 
 
 @pytest.mark.parametrize(("priority", "verdict"), [(9, ChangeVerdict.SAME), (1, ChangeVerdict.WORSE)])

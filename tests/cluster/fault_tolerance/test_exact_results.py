@@ -152,15 +152,15 @@ def test_refused_logins_explain_an_unknown_primary_although_one_member_answers()
         (vary(CALM, "db1", backup_lock=True), "db1 is locked for a backup"),
         (ARBITER, "the default write concern"),
         (vary(CALM, "db3", configured=False), "the default write concern"),
-        (vary(CALM, "db3", state=MemberState.UNKNOWN), ""),
-        (vary(CALM, "db3", health=UNKNOWN), ""),
+        (vary(CALM, "db3", state=MemberState.UNKNOWN), None),
+        (vary(CALM, "db3", health=UNKNOWN), None),
         (vary(CALM, "db3", health=DOWN, seen_by=()), "db3 is down"),
         (vary(with_lost(CALM, "db3"), "db3", health=UNKNOWN), "db3 is down"),
     ],
 )
-def test_why_three_members_cannot_acknowledge(snapshot: Snapshot, start: str) -> None:
+def test_why_three_members_cannot_acknowledge(snapshot: Snapshot, start: str | None) -> None:
     text = explain_unmet_concern(with_default(snapshot, 3).replica_set)
-    assert text.partition(";")[0].partition(" (")[0] == start
+    assert (text and text.partition(";")[0].partition(" (")[0]) == start
 
 
 def test_the_implicit_default_ignores_members_that_are_joining_or_removed() -> None:

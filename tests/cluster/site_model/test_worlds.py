@@ -99,10 +99,10 @@ def test_many_equal_servers_are_few_doubts() -> None:
 @pytest.mark.parametrize(
     ("before", "restarted", "harm"),
     [
-        (calm(), set(), ""),
+        (calm(), set(), None),
         (failing("app1"), set(), "more requests go to app1, where they fail"),
-        (take_down(calm(), "app1", "app2"), set(), ""),
-        (take_down(calm(), "app1", "app2", "app3"), {"app2"}, ""),
+        (take_down(calm(), "app1", "app2"), set(), None),
+        (take_down(calm(), "app1", "app2", "app3"), {"app2"}, None),
         (
             take_down(calm(), "app1", "app2", "app3"),
             set(),
@@ -115,7 +115,7 @@ def test_many_equal_servers_are_few_doubts() -> None:
         ),
     ],
 )
-def test_the_simplest_harmful_world_of_a_stop(before: Snapshot, restarted: set[str], harm: str) -> None:
+def test_the_simplest_harmful_world_of_a_stop(before: Snapshot, restarted: set[str], harm: str | None) -> None:
     after = simulate_node_stopped(simulate_server_in_maint(before, "app2"), "app2")
     assert describe_harm(read_site(before), read_site(after), restarted) == harm
 

@@ -100,7 +100,7 @@ async def count(log: AccessLog) -> tuple[int, int]:
     return traffic.failed, traffic.succeeded
 
 
-async def read_problem(log: AccessLog) -> str:
+async def read_problem(log: AccessLog) -> str | None:
     counter = ServerCounter(log)
     await counter.read()
     return counter.problem
@@ -118,7 +118,7 @@ async def test_an_ordinary_nginx_stays_measured(server: WebServer) -> None:
     )
     with server.run_nginx(servers):
         server.request("shop.test")
-        assert (await read_problem(server.open_log()), await count(server.open_log())) == ("", (1, 0))
+        assert (await read_problem(server.open_log()), await count(server.open_log())) == (None, (1, 0))
 
 
 @pytest.mark.parametrize(

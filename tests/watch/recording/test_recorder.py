@@ -31,7 +31,7 @@ async def test_a_failure_is_a_finding_and_its_events_are_stored_later(tmp_path: 
         assert assess_cluster(session.snapshot).condition is Condition.HEALTHY
         (tmp_path / "recordings").unlink()
         await asyncio.sleep(6)
-        assert session.recorder.problem == ""
+        assert session.recorder.problem is None
     assert "reload" in [change.kind for change in session.recorder.recording.read_events()]
 
 
@@ -39,7 +39,7 @@ async def test_a_console_takes_over_when_the_other_writer_ends(tmp_path: Path) -
     async with open_console(tmp_path) as first, open_console(tmp_path) as second:
         world("shop").kill("app2")
         await asyncio.sleep(10)
-        assert (second.recorder.problem, second.recorder.queue.stored_at_s) == ("", 0)
+        assert (second.recorder.problem, second.recorder.queue.stored_at_s) == (None, 0)
         await first.recorder.aclose()
         await asyncio.sleep(10)
         world("shop").revive("app2")
