@@ -54,7 +54,9 @@ class LiveHistory:
     @property
     def omission(self) -> str | None:
         """Which older changes are left out; a replay has those of its whole recording."""
-        return None if self._feed.is_replay else self._journal.omission
+        if self._feed.is_replay:
+            return None
+        return self._journal.omission or None
 
     async def read_journal(self) -> None:
         """Add the new records of the journal, also those of other processes."""

@@ -37,4 +37,4 @@ def find_own_values(
 def make_host_pattern(server: str, host: str) -> str | None:
     """`{server}.corp.test` for app1 at app1.corp.test; None if the host is not named after the server."""
     pattern, count = re.subn(rf"\b{re.escape(server)}\b", "{server}", host, count=1)
-    return pattern or None if count and not is_ip(host) else None
+    return pattern if count and not is_ip(host) else None

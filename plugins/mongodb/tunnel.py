@@ -48,7 +48,9 @@ def detect_member_tunnel_failure(tunnel: Tunnel | None, address: str) -> Abstrac
 
 
 def get_tunnel_failure(tunnel: Tunnel | None, address: str) -> str | None:
-    return tunnel.get_failure(*_split_address(address)) or None if tunnel else None
+    if tunnel is None:
+        return None
+    return tunnel.get_failure(*_split_address(address)) or None
 
 
 async def wait_for_tunnel(tunnel: Tunnel | None, addresses: Iterable[str]) -> None:

@@ -52,16 +52,17 @@ def _describe_missing_slot(plan: Plan, snapshot: Snapshot) -> str | None:
     return None
 
 
-def _describe_obstacle(server: AppServer | None) -> str:
+def _describe_obstacle(server: AppServer | None) -> str | None:
     if server is None or not (entries := server.known_pool_entries):
-        return ""
+        return None
     disabled = server.entries_disabled_by_balancer
     held = [entry for entry in entries if entry.is_held_by_agent]
     if any(entry.weight and entry not in disabled and entry not in held for entry in entries):
-        return ""
+        return None
     if held:
         request = f"its agent requests {held[0].admin} in {join_backend_names(held)}"
         return f"{server.name} gets no clients: {request}. Make the agent on {server.name} answer `ready`"
     if disabled:
         return f"{server.name} is ready, but gets no clients while {explain_disabled_entries(disabled)}"
-    return (describe_zero_weight(server) or "").removesuffix(".")
+    sentence = describe_zero_weight(server)
+    return sentence.removesuffix(".") if sentence else None

@@ -120,7 +120,7 @@ def _get_obstacle(entry: HistoryEntry) -> str | None:
     """Why a change was refused, or a record is corrupt; that is too long for a column."""
     change = entry.change
     is_rejected = change and not change.has_begun and change.outcome in (Outcome.REFUSED, Outcome.CORRUPT)
-    return change.message or None if change and is_rejected else None
+    return change.message if change and change.message and is_rejected else None
 
 
 def _list_details(entry: HistoryEntry, with_events: bool) -> Iterator[Row]:

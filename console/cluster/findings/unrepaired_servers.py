@@ -26,7 +26,7 @@ MAX_TRIAL_TIME = timedelta(seconds=20)
 def find_server_fault(snapshot: Snapshot, name: str) -> str | None:
     """What this server fails by itself, or failed before its hold; None if nothing."""
     hold = snapshot.find_hold(name)
-    return dict(_list_own_faults(snapshot.findings, snapshot)).get(name) or (hold.fault or None if hold else None)
+    return dict(_list_own_faults(snapshot.findings, snapshot)).get(name) or (hold and hold.fault) or None
 
 
 @register_diagnosis(

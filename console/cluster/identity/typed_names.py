@@ -24,7 +24,7 @@ def _find_machine(layout: Layout, typed: str, names: list[str]) -> str | None:
     """The machine with this name, or with all of several nodes that have this address; None if there is none."""
     machines = {node.name: node.machine for node in layout.nodes if node.machine}
     if len(names) > 1:
-        of_names = {machines.get(name, "") for name in names}
+        of_names = {machines.get(name) or None for name in names}
         return of_names.pop() if len(of_names) == 1 else None
     host = normalize_host(names[0] if names else typed)
     return next((machine for machine in machines.values() if normalize_host(machine) == host), None)

@@ -67,7 +67,7 @@ class Recorder:
     @property
     def problem(self) -> str | None:
         """Why nothing is recorded at present, with the fix; None if all is well."""
-        return self._failure or self._read_problem or self.queue.problem
+        return self._failure or self._read_problem or self.queue.problem or None
 
     async def start(self) -> None:
         """Begin to record.

@@ -90,7 +90,9 @@ def _find_reconfiguration_obstacle(snapshot: Snapshot) -> str | None:
         return failed[0].describe() or None
     # A start gives the priority back only when its member has caught up.
     can_write = measure_quorum(snapshot.replica_set).can_write or is_stopped_beside_arbiter(snapshot)
-    return snapshot.lease_error or None if can_write else "writes are not acknowledged"
+    if not can_write:
+        return "writes are not acknowledged"
+    return snapshot.lease_error or None
 
 
 def _predict_elections(snapshot: Snapshot, plan: Plan) -> Snapshot:

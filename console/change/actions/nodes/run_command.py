@@ -82,7 +82,9 @@ def make_question(target: str, parameters: Mapping[str, ParameterValue]) -> Comm
 
 def find_refusal(host: CommandHost, user: str) -> str | None:
     """Why the console cannot run a command as this user; None if it can."""
-    return host.refusal or (host.root_refusal or None if user else None)
+    if user:
+        return host.refusal or host.root_refusal or None
+    return host.refusal or None
 
 
 def describe_work(command: Command) -> str:

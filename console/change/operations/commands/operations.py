@@ -18,7 +18,7 @@ class StartCommand(Immutable, NoSnapshotEffectMixin, Operation, tag="StartComman
 
     @property
     def used_machine(self) -> str | None:
-        return self.command.node
+        return self.command.node or None
 
     async def apply(self, plugins: PluginInstances) -> None:
         if get_browser_login():
