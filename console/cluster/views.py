@@ -91,13 +91,13 @@ class BalancerView(WithReasons, kw_only=True):
     log_reading: Uncompared[LogReading | None] = None
     """When the access logs were read; only for bundled plugins, with `facts.is_counted_in_logs`."""
 
-    def twin(self, others: Iterable[BalancerView]) -> str:
+    def twin(self, others: Iterable[BalancerView]) -> str | None:
         """Another load balancer with the same endpoint and backend, so one of them is wrong in the cluster file."""
         for other in others if self.endpoint else ():
             same = other.endpoint == self.endpoint and other.balancer != self.balancer
             if same and set(other.backends) & set(self.backends):
                 return other.balancer
-        return ""
+        return None
 
 
 class MemberConfig(Immutable, kw_only=True):

@@ -38,22 +38,22 @@ def is_used_as_host(text: str, name: str) -> bool:
     return name in _list_host_names(parse_text(text))
 
 
-def _replace_seed(file: ClusterFile, name: str, successor: str) -> str:
-    """Return the URI of the replica set with the successor instead of this member; empty if the URI stays.
+def _replace_seed(file: ClusterFile, name: str, successor: str) -> str | None:
+    """Return the URI of the replica set with the successor instead of this member; None if the URI stays.
 
     If none of its hosts is left, the other members are named.
     """
     parts = SEEDS_PATTERN.fullmatch(str((file.table.replica_set or {}).get("uri", "")))
     if parts is None:
-        return ""
+        return None
     members = NodeIndex(file.layout.role("member"))
     name_by_seed = {seed: node.name if (node := members.find_by_address(seed)) else "" for seed in parts[2].split(",")}
     if name not in name_by_seed.values():
-        return ""
+        return None
     seeds = [seed for seed, node_name in name_by_seed.items() if node_name != name]
     unnamed = [node for node in members if node.name not in name_by_seed.values() and not node.spare]
     added = [join_address(node.address, node.port) for node in unnamed if node.name == successor or not seeds]
-    return parts[1] + ",".join([*seeds, *added]) + parts[3] if seeds or added else ""
+    return parts[1] + ",".join([*seeds, *added]) + parts[3] if seeds or added else None
 
 
 def _list_host_names(value: object, key: str = "") -> Iterator[str]:

@@ -97,8 +97,8 @@ def _is_loaded(file: str, path: str) -> bool:
     return file == path or (posixpath.dirname(file) == path.rstrip("/") and is_loaded_from_folder(file))
 
 
-async def _find_error(shell: api.Shell, settings: Settings) -> str:
-    """Return why HAProxy rejects its configuration on a host, or an empty text.
+async def _find_error(shell: api.Shell, settings: Settings) -> str | None:
+    """Return why HAProxy rejects its configuration on a host, or None.
 
     A test that is not permitted is no error: the start of the load balancer is proved later.
     """
@@ -106,7 +106,7 @@ async def _find_error(shell: api.Shell, settings: Settings) -> str:
         verification = await verify_configuration(shell, settings, None)
         if verification.is_passed is False:
             return verification.detail
-    return ""
+    return None
 
 
 def _list_named_files(lines: Sequence[Line]) -> Iterator[str]:

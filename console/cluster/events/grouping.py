@@ -158,15 +158,15 @@ def _is_symptom(change: TimelineEntry) -> bool:
     return change.kind in SIDE_EFFECT_EVENT_KINDS or (change.kind == "state" and not _get_direction(change))
 
 
-def _get_direction(change: TimelineEntry) -> str:
-    """Return `out` for a loss, `in` for a return, and an empty text for neither."""
+def _get_direction(change: TimelineEntry) -> str | None:
+    """Return `out` for a loss, `in` for a return, and None for neither."""
     if change.kind == "state":
         serves = change.after in SERVING_STATES
         if serves == (change.before in SERVING_STATES):
-            return ""
+            return None
         return "in" if serves else "out"
     if change.kind in ("term", "config", "weight", "lease", "reload", "address"):
-        return ""
+        return None
     if change.kind == "tolerates":
         return "out" if int(change.after or 0) < int(change.before or 0) else "in"
     if change.kind in ("finding", "hold"):

@@ -106,10 +106,10 @@ def _parse_connection(record: Record) -> Iterator[LogEntry]:
     )
 
 
-def _describe_end(state: str, server: str) -> str:
+def _describe_end(state: str, server: str) -> str | None:
     if state == "SC" and not server:
         return "no server was available"
-    return f"{CAUSES[state[0]]} {PHASES.get(state[1], '')}".strip() if state[0] in CAUSES else ""
+    return f"{CAUSES[state[0]]} {PHASES.get(state[1], '')}".strip() if state[0] in CAUSES else None
 
 
 def _mask_captures(session: re.Match[str]) -> str:

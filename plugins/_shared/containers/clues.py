@@ -66,18 +66,18 @@ def list_clues(container: Mapping[str, Any], engine: str, name: str, clock: Cloc
         )
 
 
-def _describe_end(container: Mapping[str, Any], is_running: bool) -> str:
+def _describe_end(container: Mapping[str, Any], is_running: bool) -> str | None:
     state = container["State"]
     count = container.get("RestartCount")
     restarts = f"; {pluralize(count, 'automatic restart', 'automatic restarts')}" if count else ""
     if state.get("OOMKilled"):
         return "lost a process: out of memory" if is_running else OUT_OF_MEMORY_TEXT + restarts
     if is_running:
-        return f"ended{restarts}" if restarts else ""
+        return f"ended{restarts}" if restarts else None
     if state.get("Error"):
         return f"did not start: {state['Error']}"
     if state["ExitCode"] in CLEAN_STATUSES and state["Status"] != "restarting":
-        return ""
+        return None
     return describe_exit("exited", state["ExitCode"]) + restarts
 
 

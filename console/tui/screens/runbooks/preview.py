@@ -291,8 +291,8 @@ class RunbookPreviewScreen(Form[None]):
     def _find_errors(self) -> dict[str, str]:
         return {p.name: error for p in self._runbook.table.parameters if (error := self._find_error(p))}
 
-    def _find_error(self, parameter: ParameterTable) -> str:
-        """What is wrong with the value of a field; empty when it is valid."""
+    def _find_error(self, parameter: ParameterTable) -> str | None:
+        """What is wrong with the value of a field; None when it is valid."""
         session = self._feed.session
         try:
             parameter.check_typed_value(self._values)
@@ -303,7 +303,7 @@ class RunbookPreviewScreen(Form[None]):
         except ParameterError as error:
             may_be_new = self._values.get(parameter.name) and find_adding_action(self._runbook, parameter)
             return f"for a new host, press Enter; {error.problem}" if may_be_new else error.problem
-        return ""
+        return None
 
     def _focus_next_incomplete(self, current: Input) -> None:
         """Go to the next missing value, or first offer to read an unknown spare node in this field as a new host."""
