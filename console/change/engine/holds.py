@@ -37,7 +37,11 @@ async def record_maintenance_holds(run: Run, cluster: LiveCluster, lock: Cluster
     if run.plan.effect.returns_to_service and ready and not rolled_back:
         cluster.poller.forget_state_lost_on_reload(run.plan.target)  # such a drain is no longer wanted
     store = None if lock.without_lease else cluster.lease_store
-    message = await _update_hold(run, cluster, lock, store, rolled_back)
+    if store is None:
+        await _record_hold_in_journal_only(run, cluster)
+        message = ""
+    else:
+        message = await _update_hold(run, cluster, lock, store, rolled_back)
     if not rolled_back:
         message += await _delete_priority_holds(run, cluster, lock)
     message += await _record_election_blocks(run, lock, store, rolled_back)
@@ -120,25 +124,41 @@ async def _read_holds(cluster: LiveCluster, store: LeaseStore) -> LeaseView:
     return view
 
 
-async def _update_hold(
-    run: Run, cluster: LiveCluster, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool
-) -> str:
-    """Record what the plan means for the hold of its target. A hold that may have to stay is not changed unread."""
+async def _update_hold(run: Run, cluster: LiveCluster, lock: ClusterLock, store: LeaseStore, rolled_back: bool) -> str:
+    """Bring the shared hold of the target up to date; return what to add to the outcome.
+
+    The planned hold replaces the stored one, with two exceptions: a stop or a start of a node that is held for another
+    reason is only noted in that hold, and a plan that repeats a state leaves the hold to its owner. If an exception
+    may apply, the stored hold is read first, and stays as it is if that fails.
+    """
     plan = run.plan
-    planned = run.plan.hold
-    if rolled_back or store is None or not _may_keep_hold(plan):
-        return await _record_hold(run, cluster, lock, store, planned)
+    if rolled_back or not _may_keep_hold(plan):
+        return await _record_hold(run, cluster, lock, store)
     view = await _wait_for_holds(cluster, store)
     if view.health is not Health.UP:
-        await _record_hold(run, cluster, lock, None, planned)
+        await _record_hold_in_journal_only(run, cluster)
         return f"; the holds could not be read, so other consoles will not show this change: {get_reason(view)}"
-    if stored := next((hold for hold in view.holds if hold.target == plan.target), None):
-        # A plan that was made without the holds has a hold for its stop, although the node already had another one.
-        if planned is None or (planned.service_stopped and not stored.stopped):
-            return await _record_later_stop(run, lock, store, stored)
-        if _is_repetition(plan) and stored.admin is planned.admin_state:
-            return f"; {stored.describe()}"
-    return await _record_hold(run, cluster, lock, store, planned)
+    stored = next((hold for hold in view.holds if hold.target == plan.target), None)
+    if stored and _changes_only_later_stop(plan, stored):
+        return await _record_later_stop(run, lock, store, stored)
+    if stored and _repeats_hold(plan, stored):
+        return f"; {stored.describe()}"
+    return await _record_hold(run, cluster, lock, store)
+
+
+def _changes_only_later_stop(plan: Plan, stored: Hold) -> bool:
+    """Whether a plan that may keep the hold stops or starts a node that is held for another reason.
+
+    Such a plan has no hold of its own, unless the holds were unknown when it was made.
+    """
+    if plan.hold is None:
+        return True
+    return plan.hold.service_stopped and not stored.stopped
+
+
+def _repeats_hold(plan: Plan, stored: Hold) -> bool:
+    """Whether the plan changes nothing, and asks for the state in which the target is already held."""
+    return plan.hold is not None and _is_repetition(plan) and stored.admin is plan.hold.admin_state
 
 
 def _is_repetition(plan: Plan) -> bool:
@@ -148,67 +168,97 @@ def _is_repetition(plan: Plan) -> bool:
 
 
 def _may_keep_hold(plan: Plan) -> bool:
-    """Whether the target's present hold may have to stay.
+    """Whether the plan is a stop, a start or a repetition, after which a stored hold of its target may have to stay.
 
-    A stop or a start changes only a part of a hold, and a plan that changes nothing leaves it to its owner.
+    A repetition that ends the hold or gives it a duration does replace it.
     """
-    if plan.hold is None:
+    planned = plan.hold
+    if planned is None:
         return bool(plan.steps) and plan.effect in (Effect.STOP, Effect.START)
-    is_repeated = _is_repetition(plan) and plan.hold.admin_state is not Admin.READY and plan.hold.duration_s is None
-    return plan.hold.service_stopped or is_repeated
+    if planned.service_stopped:
+        return True
+    is_open_ended = planned.admin_state is not Admin.READY and planned.duration_s is None
+    return is_open_ended and _is_repetition(plan)
 
 
 async def _record_later_stop(run: Run, lock: ClusterLock, store: LeaseStore, hold: Hold) -> str:
-    """Add a stop to the hold that the server already has, or remove it after a start."""
-    stop = PlannedStop(owner=format_user_at_host(), reason=run.confirmation.reason, since=datetime.now(UTC))
+    """Note a stop in the node's hold, or remove that note after a start; return what to add to the outcome.
+
+    The hold keeps its owner and its reason: a server that was in maintenance before its stop still is after its start.
+    """
+    later_stop = None
+    if run.plan.effect is Effect.STOP:
+        later_stop = PlannedStop(owner=format_user_at_host(), reason=run.confirmation.reason, since=datetime.now(UTC))
     try:
         await lock.check_held()
-        await store.hold(replace(hold, later_stop=stop if run.plan.effect is Effect.STOP else None))
+        await store.hold(replace(hold, later_stop=later_stop))
     except (Refused, Unclear, LockLost) as problem:
         return f"; other consoles will not show this change: {problem}"
     return ""
 
 
-async def _record_hold(
-    run: Run, cluster: LiveCluster, lock: ClusterLock, store: LeaseStore | None, planned: PlannedHold | None
-) -> str:
-    """Write the planned hold to the journal, and to the store if there is one; return what to add to the outcome."""
-    if planned is None:
+async def _record_hold(run: Run, cluster: LiveCluster, lock: ClusterLock, store: LeaseStore) -> str:
+    """Write the plan's hold, if it has one, to the journal and to the store; return what to add to the outcome."""
+    if run.plan.hold is None:
         return ""
-    target = run.plan.target
-    reason = run.confirmation.reason
+    replaced = cluster.poller.snapshot().find_hold(run.plan.target)
+    new = _make_hold(run, run.plan.hold, replaced)
+    ends_hold = new.admin is Admin.READY
+    if not ends_hold:
+        new = replace(new, key_marks=await _find_key_marks(run.plan, cluster, replaced))
+    merged = _merge_holds(new, replaced)
+    await _write_hold_event(run, cluster, new, owner=merged.owner)
+    try:
+        await lock.check_held()
+        await (store.let_go(run.plan.target) if ends_hold else store.hold(merged))
+    except (Refused, Unclear, LockLost) as problem:
+        subject = "end of the hold" if ends_hold else "hold"
+        return f"; the {subject} was recorded in the local journal only, other consoles will not show it: {problem}"
+    return "" if new.until is None else f"; hold until {format_time(new.until, 'minutes')}"
+
+
+async def _record_hold_in_journal_only(run: Run, cluster: LiveCluster) -> None:
+    """Write the plan's hold, if it has one, to the journal. Other consoles will not show it."""
+    if run.plan.hold is None:
+        return
+    replaced = cluster.poller.snapshot().find_hold(run.plan.target)
+    new = _make_hold(run, run.plan.hold, replaced)
+    await _write_hold_event(run, cluster, new, owner=_merge_holds(new, replaced).owner)
+
+
+def _make_hold(run: Run, planned: PlannedHold, replaced: Hold | None) -> Hold:
+    """Return the planned hold as one of this operator that begins now. The state READY means the end of a hold."""
     since = datetime.now(UTC)
-    until = None if planned.duration_s is None else since + timedelta(seconds=planned.duration_s)
-    replaced = cluster.poller.snapshot().find_hold(target)
-    ready = planned.admin_state is Admin.READY
-    hold = Hold(
-        target=target,
+    was_persisted = replaced is not None and replaced.is_persisted
+    return Hold(
+        target=run.plan.target,
         admin=planned.admin_state,
         owner=format_user_at_host(),
-        reason=reason,
+        reason=run.confirmation.reason,
         since=since,
-        until=until,
+        until=None if planned.duration_s is None else since + timedelta(seconds=planned.duration_s),
         stopped=planned.service_stopped,
         fault=planned.fault,
         is_downtime=planned.is_downtime,
-        is_persisted=planned.is_persisted or (replaced is not None and replaced.is_persisted),
+        is_persisted=planned.is_persisted or was_persisted,
         dns_backends=planned.dns_backends,
-        key_marks=await _find_key_marks(run.plan, cluster, replaced) if store and not ready else (),
     )
-    if planned.is_downtime and replaced and replaced.admin is Admin.MAINT:  # it keeps its owner and its reason
-        hold = replace(replaced, until=until or replaced.until, is_downtime=True, is_persisted=hold.is_persisted)
-    event_class = events.HoldEnded if ready else events.HoldBegun
-    event = event_class(admin_state=planned.admin_state, owner=hold.owner, until=until.isoformat() if until else None)
-    await cluster.journal.write(event, run=run.id, action=run.plan.action, target=target, reason=reason)
-    if store is None:
-        return ""
-    try:
-        await lock.check_held()
-        await (store.let_go(target) if ready else store.hold(hold))
-    except (Refused, Unclear, LockLost) as problem:
-        subject = "end of the hold" if ready else "hold"
-        return f"; the {subject} was recorded in the local journal only, other consoles will not show it: {problem}"
-    return "" if until is None else f"; hold until {format_time(until, 'minutes')}"
+
+
+def _merge_holds(new: Hold, replaced: Hold | None) -> Hold:
+    """Return the hold to store: the new one, except that a downtime keeps the owner and the reason of a maintenance."""
+    if new.is_downtime and replaced and replaced.admin is Admin.MAINT:
+        return replace(replaced, until=new.until or replaced.until, is_downtime=True, is_persisted=new.is_persisted)
+    return new
+
+
+async def _write_hold_event(run: Run, cluster: LiveCluster, hold: Hold, *, owner: str) -> None:
+    event_class = events.HoldEnded if hold.admin is Admin.READY else events.HoldBegun
+    event = event_class(admin_state=hold.admin, owner=owner, until=hold.until.isoformat() if hold.until else None)
+    plan = run.plan
+    await cluster.journal.write(
+        event, run=run.id, action=plan.action, target=plan.target, reason=run.confirmation.reason
+    )
 
 
 async def _find_key_marks(plan: Plan, cluster: LiveCluster, replaced: Hold | None) -> tuple[str, ...]:

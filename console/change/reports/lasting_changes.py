@@ -30,31 +30,50 @@ def read_lasting_changes(journal: Journal | None, folder: Path, snapshot: Snapsh
 def list_lasting_changes(
     changes: Iterable[RunState], snapshot: Snapshot, stopped: Collection[str] = ()
 ) -> tuple[str, ...]:
-    """One line for each change of this operator that is still in effect; `changes` has the newest first.
+    """Return a line for each unfinished run of this operator, and for each node that this operator has left changed.
 
-    `stopped` has the runs that were stopped between two steps and can be resumed.
+    The state of a node comes from the newest completed run that has set or ended one, whoever ran it. So `changes`
+    must have the newest first. `stopped` has the runs that were stopped between two steps and can be resumed.
     """
     lines = []
-    seen: set[str] = set()
+    decided_targets: set[str] = set()
     for change in changes:
         if change.cluster != snapshot.cluster:
             continue
-        since = format_time(change.at, "minutes", snapshot.at)
-        unfinished = change.outcome in (Outcome.INTERRUPTED, Outcome.UNKNOWN) or change.run_id in stopped
-        if unfinished and change.operator == identify_operator():
-            lines.append(f"{change.action_and_target} of {since} is unfinished")
-        state = change.effect.resulting_state
-        ends_state = change.effect.returns_to_service or change.effect is Effect.UNFREEZE
-        if change.outcome != Outcome.DONE or not (state or ends_state) or change.target in seen:
-            continue
-        seen.add(change.target)
-        hold = next((hold for hold in snapshot.holds if hold.target == change.target), None)
-        is_own = change.operator == identify_operator() and (hold is None or hold.owner == format_user_at_host())
-        if is_own and state and _is_in_effect(change, snapshot):
-            until = _find_expiry(change, hold, snapshot)
-            ends = f", until {format_time(until, 'minutes', snapshot.at)}" if until else ""
-            lines.append(f"{change.target} stays {state} since {since}{ends}")
+        if _is_unfinished(change, stopped) and change.operator == identify_operator():
+            lines.append(
+                f"{change.action_and_target} of {format_time(change.at, 'minutes', snapshot.at)} is unfinished"
+            )
+        if _has_set_or_ended_state(change) and change.target not in decided_targets:
+            decided_targets.add(change.target)
+            if line := _describe_own_lasting_state(change, snapshot):
+                lines.append(line)
     return *lines, *_list_own_priority_holds(snapshot)
+
+
+def _is_unfinished(change: RunState, stopped: Collection[str]) -> bool:
+    return change.outcome in (Outcome.INTERRUPTED, Outcome.UNKNOWN) or change.run_id in stopped
+
+
+def _has_set_or_ended_state(change: RunState) -> bool:
+    """Whether a run was completed, and has put its target into a lasting state, such as maintenance, or ended one."""
+    sets_state = bool(change.effect.resulting_state)
+    ends_state = change.effect.returns_to_service or change.effect is Effect.UNFREEZE
+    return change.outcome == Outcome.DONE and (sets_state or ends_state)
+
+
+def _describe_own_lasting_state(change: RunState, snapshot: Snapshot) -> str | None:
+    """Return the state in which a run has left its target; None if that has ended, or belongs to another operator."""
+    state = change.effect.resulting_state
+    if not state or change.operator != identify_operator():
+        return None
+    hold = next((hold for hold in snapshot.holds if hold.target == change.target), None)
+    is_held_by_another = hold is not None and hold.owner != format_user_at_host()
+    if is_held_by_another or not _is_in_effect(change, snapshot):
+        return None
+    line = f"{change.target} stays {state} since {format_time(change.at, 'minutes', snapshot.at)}"
+    until = _find_expiry(change, hold, snapshot)
+    return f"{line}, until {format_time(until, 'minutes', snapshot.at)}" if until else line
 
 
 def _list_own_priority_holds(snapshot: Snapshot) -> Iterator[str]:
@@ -77,17 +96,27 @@ def describe_quit_effect(run: Run) -> str:
 
 
 def describe_lasting_changes(run: Run) -> str | None:
-    """What a run leaves if it is stopped during its current step, or was; None if nothing, or if it completes."""
+    """Return what a run leaves half done if it goes no further than its current step; None if it leaves nothing.
+
+    A run is half done if it has sent a change, is not being rolled back, and has not reached the end of its plan.
+    """
+    plan = run.plan
     if run.outcome is Outcome.UNKNOWN:
-        return f"{run.plan.title}: the result is unknown; press u after the next start"
+        return f"{plan.title}: the result is unknown; press u after the next start"
+    is_running_or_stopped = run.outcome in (None, Outcome.PARTIAL)
     rolls_back = any(event.kind is EventKind.UNDOING for event in run.events)
-    if run.outcome not in (None, Outcome.PARTIAL) or rolls_back:
+    if not is_running_or_stopped or rolls_back:
         return None
-    sent = [step.op for step in run.plan.steps[: run.step] if not step.op.is_wait]
-    if not sent or (run.step == len(run.plan.steps) and sent[-1] is run.plan.steps[-1].op):
+    sent = [step.op for step in plan.steps[: run.step] if not step.op.is_wait]
+    if not sent:
         return None
-    state = _predict_state(run.plan, sent)
-    return f"{run.plan.target} stays {state} {RESUME_HINT}" if state else f"{run.plan.title}: incomplete {RESUME_HINT}"
+    # A console that closes still completes a step that changes something.
+    completes_plan = run.step == len(plan.steps) and sent[-1] is plan.steps[-1].op
+    if completes_plan:
+        return None
+    if state := _predict_state(plan, sent):
+        return f"{plan.target} stays {state} {RESUME_HINT}"
+    return f"{plan.title}: incomplete {RESUME_HINT}"
 
 
 def _predict_state(plan: Plan, sent: Iterable[Operation]) -> str | None:

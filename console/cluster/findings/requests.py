@@ -197,30 +197,57 @@ def detect_failing_requests(snapshot: Snapshot) -> Iterator[Finding]:
     A warning while requests recover, or if the load balancer itself refuses only some (4xx), which may be intended.
     """
     for balancer in snapshot.balancers:
-        backends = [backend for backend in balancer.facts.backends if backend.fault]
-        for backend in backends:
-            entries = _list_entries(snapshot, balancer, backend)
-            serving = [entry for entry in entries if entry.serving and not entry.backup]
-            # If only app2 fails, or no server is in service, another finding names the cause. If all fail, none does.
-            all_fail = len(serving) > 1 and (backend.fault is Fault.STALLED or all(entry.fault for entry in serving))
-            explained = not all_fail and (any(map(_has_current_fault, entries)) or bool(entries and not serving))
-            if not explained and not _is_saturated(snapshot, balancer, backend):
-                title = f"Backend {backend.name} on {balancer.name} {_describe_fault([backend])}"
-                message = " ".join((f"{title}.", *_list_clues(snapshot, balancer, backend, all_fail=all_fail)))
-                if backend.traffic and backend.traffic.is_recovering:
-                    title = f"Backend {backend.name} on {balancer.name} is recovering"
-                report = make_critical if affects_clients(backend, snapshot) else make_warning
-                yield report(f"{balancer.name}/{backend.name}", message, title=title)
-        for frontend in balancer.facts.frontends:
-            if frontend.fault and not backends:
-                message = f"Frontend {frontend.name} on {balancer.name} {_describe_fault([frontend])}"
-                forwarded = add_up([route.traffic for route in balancer.facts.backends if route.traffic])
-                reaches_servers = forwarded.answered > forwarded.served
-                origin = "" if reaches_servers else ": the load balancer itself sends these answers"
-                report = make_critical if affects_clients(frontend, snapshot) else make_warning
-                is_recovering = frontend.traffic and frontend.traffic.is_recovering
-                title = f"Frontend {frontend.name} on {balancer.name} is recovering" if is_recovering else message
-                yield report(f"{balancer.name}/{frontend.name}", f"{message}{origin}.", title=title)
+        failing_backends = [backend for backend in balancer.facts.backends if backend.fault]
+        for backend in failing_backends:
+            if not _has_more_precise_finding(snapshot, balancer, backend):
+                yield _report_failing_backend(snapshot, balancer, backend)
+        if not failing_backends:  # a frontend also counts the failures of its backends
+            failing_frontends = (frontend for frontend in balancer.facts.frontends if frontend.fault)
+            yield from (_report_failing_frontend(snapshot, balancer, frontend) for frontend in failing_frontends)
+
+
+def _has_more_precise_finding(snapshot: Snapshot, balancer: Balancer, backend: Route) -> bool:
+    """Whether another finding names the cause of a backend's fault.
+
+    That is so if the backend is saturated, has no server in service, or if only some of its servers fail.
+    """
+    if _is_saturated(snapshot, balancer, backend):
+        return True
+    entries = _list_entries(snapshot, balancer, backend)
+    if _do_all_servers_fail(backend, entries):
+        return False
+    has_no_server_in_service = bool(entries) and not _list_regular_serving(entries)
+    return has_no_server_in_service or any(map(_has_current_fault, entries))
+
+
+def _do_all_servers_fail(backend: Route, entries: Sequence[PoolMember]) -> bool:
+    """Whether several servers are in service, and each has a fault or the backend stalls as a whole."""
+    serving = _list_regular_serving(entries)
+    if len(serving) < 2:
+        return False
+    return backend.fault is Fault.STALLED or all(entry.fault for entry in serving)
+
+
+def _report_failing_backend(snapshot: Snapshot, balancer: Balancer, backend: Route) -> Finding:
+    label = f"Backend {backend.name} on {balancer.name}"
+    problem = f"{label} {_describe_fault([backend])}"
+    subject = f"{balancer.name}/{backend.name}"
+    report = make_critical if affects_clients(backend, snapshot) else make_warning
+    if _is_recovering(backend):
+        return report(subject, f"{problem}.", title=f"{label} is recovering")
+    message = " ".join((f"{problem}.", *_list_clues(snapshot, balancer, backend)))
+    return report(subject, message, title=problem)
+
+
+def _report_failing_frontend(snapshot: Snapshot, balancer: Balancer, frontend: Route) -> Finding:
+    label = f"Frontend {frontend.name} on {balancer.name}"
+    problem = f"{label} {_describe_fault([frontend])}"
+    forwarded = add_up([backend.traffic for backend in balancer.facts.backends if backend.traffic])
+    backends_serve_all = forwarded.answered <= forwarded.served
+    origin = ": the load balancer itself sends these answers" if backends_serve_all else ""
+    title = f"{label} is recovering" if _is_recovering(frontend) else problem
+    report = make_critical if affects_clients(frontend, snapshot) else make_warning
+    return report(f"{balancer.name}/{frontend.name}", f"{problem}{origin}.", title=title)
 
 
 @register_diagnosis(
@@ -284,31 +311,50 @@ def detect_nearly_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
                 yield make_warning(balancer.name, f"{message}. {RAISE_SESSION_LIMIT_HINT}")
 
 
-def _list_clues(snapshot: Snapshot, balancer: Balancer, backend: Route, *, all_fail: bool) -> Iterator[str]:
-    """Where the errors of a backend come from, as far as the counters show it."""
+def _list_clues(snapshot: Snapshot, balancer: Balancer, backend: Route) -> Iterator[str]:
+    """Yield sentences on the cause of a backend's errors, as far as the counters show it.
+
+    Each of three questions gets at most one: who makes the errors, how far they reach, and what has just changed.
+    """
     traffic = backend.traffic or Traffic()
     entries = _list_entries(snapshot, balancer, backend)
-    servers = add_up([entry.traffic for entry in entries if entry.traffic])
-    idle = [entry.server for entry in entries if entry.serving and not (entry.backup or entry.sessions)]
-    if traffic.is_recovering:
-        return
-    is_broken = 2 * servers.broken > traffic.failed > 0
-    if is_broken:
+    of_servers = add_up([entry.traffic for entry in entries if entry.traffic])
+
+    are_most_answers_broken = traffic.failed > 0 and _is_majority(of_servers.broken, of=traffic.failed)
+    are_most_errors_own = _is_majority(traffic.failed - of_servers.failed, of=traffic.failed)
+    if are_most_answers_broken:
         yield "It gets no complete answers from the servers."
-    elif traffic.failed > 2 * servers.failed and servers.served:
+    elif are_most_errors_own and of_servers.served:
         yield f"The servers answer correctly: {balancer.name} itself sends these errors."
+
+    idle_servers = [entry.server for entry in _list_regular_serving(entries) if not entry.sessions]
+    has_requests_for_all = traffic.waiting >= MIN_REQUESTS_PER_WINDOW * len(entries)
+    are_all_affected = _do_all_servers_fail(backend, entries) or _do_all_have_errors(entries)
     if other := find_working_balancer(f"{balancer.name}/{backend.name}", snapshot):
         yield f"The same servers work through {other}."
-    elif idle and traffic.waiting >= MIN_REQUESTS_PER_WINDOW * len(entries):
-        yield f"No request is on {join_names(idle)}: check how {balancer.name} distributes them (`balance`, weights)."
-    elif (all_fail or _do_all_have_errors(entries)) and not is_broken:
+    elif idle_servers and has_requests_for_all:
+        advice = f"check how {balancer.name} distributes them (`balance`, weights)"
+        yield f"No request is on {join_names(idle_servers)}: {advice}."
+    elif are_all_affected and not are_most_answers_broken:  # the sentence on broken answers says that already
         yield "All servers are affected."
-    if balancer.reloads and (balancer.uptime_s or 0) < RECENT_RELOAD_S:
-        yield f"{balancer.name} was reloaded {format_measured_duration(balancer.uptime_s or 0)} ago."
+
+    uptime_s = balancer.uptime_s or 0
+    if balancer.reloads and uptime_s < RECENT_RELOAD_S:
+        yield f"{balancer.name} was reloaded {format_measured_duration(uptime_s)} ago."
+
+
+def _is_majority(count: int, *, of: int) -> bool:
+    return 2 * count > of
+
+
+def _list_regular_serving(entries: Sequence[PoolMember]) -> list[PoolMember]:
+    """Return the entries that are in service and are no backups."""
+    return [entry for entry in entries if entry.serving and not entry.backup]
 
 
 def _do_all_have_errors(entries: Sequence[PoolMember]) -> bool:
-    serving = [entry for entry in entries if entry.serving and not entry.backup]
+    """Whether several servers are in service, and each has failed a request, even if too few for a fault."""
+    serving = _list_regular_serving(entries)
     return len(serving) > 1 and all(entry.traffic and entry.traffic.failed for entry in serving)
 
 
@@ -319,7 +365,7 @@ def _list_entries(snapshot: Snapshot, balancer: Balancer, backend: Route) -> lis
 def _is_saturated(snapshot: Snapshot, balancer: Balancer, backend: Route) -> bool:
     if backend.saturated or count_serving_by_backend(snapshot).get((balancer.name, backend.name)):
         return backend.saturated
-    serving = [entry for entry in _list_entries(snapshot, balancer, backend) if entry.serving and not entry.backup]
+    serving = _list_regular_serving(_list_entries(snapshot, balancer, backend))
     return bool(serving) and all(entry.saturated for entry in serving)
 
 
@@ -328,7 +374,11 @@ def _is_taken_out(server: AppServer) -> bool:
 
 
 def _has_current_fault(entry: PoolMember) -> bool:
-    return entry.fault is not None and not (entry.traffic and entry.traffic.is_recovering)
+    return entry.fault is not None and not _is_recovering(entry)
+
+
+def _is_recovering(part: PoolMember | Route) -> bool:
+    return part.traffic is not None and part.traffic.is_recovering
 
 
 def _recovers_alone(entry: PoolMember, snapshot: Snapshot) -> bool:
@@ -341,28 +391,59 @@ def _recovers_alone(entry: PoolMember, snapshot: Snapshot) -> bool:
 
 
 def _describe_fault(parts: Sequence[PoolMember | Route]) -> str:
-    """Return what is wrong with the requests of these parts, such as `fails 66 % of its requests`."""
+    """Return what is wrong with the requests of these parts, such as `fails 66 % of its requests`.
+
+    A recovery or a stall is named only if all parts have it. Otherwise the text gives a share of bad answers: that of
+    the failures if they make the fault, or else that of the most frequent unwanted outcome.
+    """
     measured = [part.traffic for part in parts if part.traffic]
     total = add_up(measured)
     if measured and all(traffic.is_recovering for traffic in measured):
         return "is recovering: its newest requests succeeded"
     if all(part.fault is Fault.STALLED for part in parts):
-        if total.delayed:
-            return f"takes up to {format_measured_duration(total.longest_wait_s)} to answer"
-        return f"has not answered its last {total.waiting or total.unanswered_requests} requests"
-    if 2 * total.turned_away > total.failed:
-        share = f"{100 * total.failure_ratio:.0f} % of its requests"
-        return f"redirects {share}" if total.failed_redirects > total.failed_refusals else f"refuses {share} (4xx)"
-    counts = {
-        "fails {} of its requests": total.failed,
-        "fails {} of its requests (they are repeated elsewhere)": total.retried,
-        "refuses {} of its requests (4xx)": total.refused,
-        "redirects {} of its requests": 0 if total.served else total.redirected,
+        return _describe_stall(total)
+    has_errors = any(traffic.symptom is Symptom.ERRORS and has_too_many_failures(traffic) for traffic in measured)
+    if has_errors or _are_most_failures_turned_away(total):
+        return _describe_failures(total)
+    return _describe_most_frequent_outcome(total)
+
+
+def _describe_stall(traffic: Traffic) -> str:
+    if traffic.delayed:
+        return f"takes up to {format_measured_duration(traffic.longest_wait_s)} to answer"
+    return f"has not answered its last {traffic.waiting or traffic.unanswered_requests} requests"
+
+
+def _are_most_failures_turned_away(traffic: Traffic) -> bool:
+    """Whether most failures are 4xx answers or redirects.
+
+    Every site sends some of these: they are in `refused` and `redirected`, and count as successes. Only an unusual
+    excess counts as failed: it is in `failed_refusals` and `failed_redirects`, whose sum is `turned_away`.
+    """
+    return _is_majority(traffic.turned_away, of=traffic.failed)
+
+
+def _describe_failures(traffic: Traffic) -> str:
+    """Return the share of the failed requests, with the verb that fits most of them."""
+    share = f"{100 * traffic.failure_ratio:.0f} % of its requests"
+    if not _are_most_failures_turned_away(traffic):
+        return f"fails {share}"
+    if traffic.failed_redirects > traffic.failed_refusals:
+        return f"redirects {share}"
+    return f"refuses {share} (4xx)"
+
+
+def _describe_most_frequent_outcome(traffic: Traffic) -> str:
+    """Return the share of the most frequent unwanted outcome. Redirects are unwanted only if nothing is served."""
+    counts_by_text = {
+        "fails {} of its requests": traffic.failed,
+        "fails {} of its requests (they are repeated elsewhere)": traffic.retried,
+        "refuses {} of its requests (4xx)": traffic.refused,
+        "redirects {} of its requests": 0 if traffic.served else traffic.redirected,
     }
-    if any(traffic.symptom is Symptom.ERRORS and has_too_many_failures(traffic) for traffic in measured):
-        return f"fails {100 * total.failure_ratio:.0f} % of its requests"
-    text, count = max(counts.items(), key=lambda item: item[1])
-    return text.format(f"{100 * count / max(1, total.answered + total.retried):.0f} %")
+    text = max(counts_by_text, key=counts_by_text.__getitem__)
+    percent = 100 * counts_by_text[text] / max(1, traffic.answered + traffic.retried)
+    return text.format(f"{percent:.0f} %")
 
 
 def _suggest_checking_address(finding: Finding, snapshot: Snapshot) -> NextStep | None:

@@ -57,9 +57,11 @@ class ServerCounter:
         self._read_s = -math.inf
         self._retry_pause_s = 1.0
         self._is_current = False
+        """Whether the last read found the known format and a recent line (rules 1 and 2 of this module)."""
         self._client_times: set[int] = set()
         self._clock_offset_s = 0.0
         self._doubt = ""
+        """Why lines of clients may have been left out. It is the problem until `_doubt_until_s`."""
         self._doubt_until_s = -math.inf
 
     @property
@@ -77,8 +79,7 @@ class ServerCounter:
         try:
             lines = await self.reader.read()
         except ReadError as problem:
-            self._problem = str(problem)
-            self.is_late = False
+            self._set_problem(str(problem))
             self._read_s = -math.inf
             self.has_read_failed = True
             self.retry_s = time.monotonic() + self._retry_pause_s
@@ -89,7 +90,7 @@ class ServerCounter:
         now_s = time.monotonic()
         self._note_times(lines, now_s)
         self._note_doubts(lines, now_s)
-        self._add(lines, now_s)
+        self._add_if_current(lines, now_s)
         self._read_s = now_s
 
     def _note_times(self, lines: NewLines, now_s: float) -> None:
@@ -107,38 +108,70 @@ class ServerCounter:
             self.unreached_since_s = max(self.unreached_since_s, since_time + offset_s)
 
     def _note_doubts(self, lines: NewLines, now_s: float) -> None:
-        """Suspend the counting if lines of clients may have been left out (rule 5 of this module).
+        """Suspend the counting for DOUBT_DURATION_S if lines of clients may have been left out (rule 5 of this module).
 
         After a gap, lines in another format do not suspend it: they may be old, or cut off.
         """
         if lines.unknown_site_time:
-            self._doubt = self.log.unknown_site_problem
-            self._doubt_until_s = lines.unknown_site_time + self._clock_offset_s + DOUBT_DURATION_S
-        if not lines.has_gap and lines.known_count >= lines.unknown_count > lines.traffic.answered:
-            self._doubt = f"some lines of {self.log.path} are not in the combined format"
-            self._doubt_until_s = now_s + DOUBT_DURATION_S
+            unknown_site_s = lines.unknown_site_time + self._clock_offset_s
+            self._suspend(self.log.unknown_site_problem, since_s=unknown_site_s)
+        may_hide_most_clients = lines.unknown_count > lines.traffic.answered
+        if may_hide_most_clients and _has_known_format(lines) and not lines.has_gap:
+            self._suspend(f"some lines of {self.log.path} are not in the combined format", since_s=now_s)
 
-    def _add(self, lines: NewLines, now_s: float) -> None:
-        """Add the lines to the totals if the log shows the present. Otherwise, note why it does not."""
+    def _suspend(self, doubt: str, *, since_s: float) -> None:
+        self._doubt = doubt
+        self._doubt_until_s = since_s + DOUBT_DURATION_S
+
+    def _add_if_current(self, lines: NewLines, now_s: float) -> None:
+        """Add the lines to the totals if the log was current at the previous read, and still is. Update the problem.
+
+        Only then are the lines known to be from the time between two reads. A read after a failure or a long pause
+        counts as a first one.
+        """
         is_first_read = now_s - self._read_s > MAX_READ_PAUSE_S
-        was_current = self._is_current and not is_first_read
-        has_known_format = lines.known_count >= lines.unknown_count
-        self._is_current = has_known_format and now_s - self.complete_until_s <= MAX_SILENCE_S
-        if not has_known_format:
-            self._problem = f"{self.log.path} is not in the combined format"
-            self.is_late = False
-        elif now_s < self._doubt_until_s:
-            self._problem = self._doubt
-            self.is_late = False
-        elif not self._is_current:
-            if self.complete_until_s > -math.inf or is_first_read:  # otherwise the format remains the reason
-                self._problem = f"{self.log.path} has no recent line: it is buffered, or not in use"
-                self.is_late = True
-        elif is_first_read:
-            self._problem = ""
-            self.is_late = False
-        elif was_current and lines.known_count:
-            self._problem = ""
-            self.is_late = False
-            self.totals += lines.traffic
-            self.line_count += lines.known_count
+        was_current = self._is_current
+        has_recent_line = now_s - self.complete_until_s <= MAX_SILENCE_S
+        self._is_current = _has_known_format(lines) and has_recent_line
+
+        problem = self._find_content_problem(lines, now_s)
+        if problem is not None:
+            self._set_problem(problem)
+            return
+        if not has_recent_line:
+            self._note_silence(is_first_read=is_first_read)
+            return
+        if is_first_read:  # its lines are old, so the counting begins after them
+            self._clear_problem()
+            return
+        ends_silence = not was_current
+        if ends_silence or not lines.known_count:  # neither shows that lines arrive in time, so a problem remains
+            return
+        self._clear_problem()
+        self.totals += lines.traffic
+        self.line_count += lines.known_count
+
+    def _find_content_problem(self, lines: NewLines, now_s: float) -> str | None:
+        """Return why the lines cannot be counted, however recent they are; None if they can."""
+        if not _has_known_format(lines):
+            return f"{self.log.path} is not in the combined format"
+        return self._doubt if now_s < self._doubt_until_s else None
+
+    def _note_silence(self, *, is_first_read: bool) -> None:
+        """Make the lack of recent lines the problem. If no line was ever understood, the earlier problem remains."""
+        has_understood_line = self.complete_until_s > -math.inf
+        if has_understood_line or is_first_read:
+            self._set_problem(f"{self.log.path} has no recent line: it is buffered, or not in use", is_late=True)
+
+    def _set_problem(self, problem: str, *, is_late: bool = False) -> None:
+        self._problem = problem
+        self.is_late = is_late
+
+    def _clear_problem(self) -> None:
+        self._problem = ""
+        self.is_late = False
+
+
+def _has_known_format(lines: NewLines) -> bool:
+    """Whether at least half of the lines are in the combined format. That is also true if there are no lines."""
+    return lines.known_count >= lines.unknown_count

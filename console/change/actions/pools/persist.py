@@ -64,15 +64,21 @@ class Obstacle(Immutable):
 
 
 def keeps_state(snapshot: Snapshot, entry: PoolMember, admin: Admin) -> bool:
-    """Whether a reload leaves it in that state, or disabled after a drain, without a change of its line."""
+    """Whether an entry that is set to `admin` still has that state after a reload, if its line is not changed.
+
+    A drained server that comes back disabled counts as kept. The first source that has a state for the entry decides:
+    the load balancer's own storage, a `disabled` in its line, the state file. Without any, a reload makes it ready.
+    """
     backend = _find_backend(snapshot, entry)
     if backend.lasts:
-        return admin is not Admin.DRAIN or not backend.forgets_drain
-    if entry.dynamic:  # it was added for a time only
+        is_forgotten = admin is Admin.DRAIN and backend.forgets_drain
+        return not is_forgotten
+    if entry.dynamic:  # it was added at run time only, so a reload cannot put it back into service
         return True
     line = backend.line_written(entry.server) or backend.find_uneditable_line(entry.server)
     if line and line.is_disabled:
-        return admin is not Admin.READY and not _find_override(backend, entry.balancer, entry.server, Admin.MAINT)
+        is_line_overruled = _find_override(backend, entry.balancer, entry.server, Admin.MAINT) is not None
+        return admin is not Admin.READY and not is_line_overruled
     if entry.saved:
         return entry.saved.predict_save(admin).admin is admin
     return admin is Admin.READY
@@ -103,34 +109,61 @@ def persist_withdrawal(snapshot: Snapshot, server: AppServer, admin: Admin, para
 
 
 def persist_return(snapshot: Snapshot, server: AppServer, parameters: Parameters) -> PoolChange:
-    """Return the change after which a reload leaves the server in service."""
+    """Return the change after which a reload leaves the server in service.
+
+    It removes each `disabled` that a console has written. One that an administrator has written is always named as a
+    risk, and is removed only with `--persist force`.
+    """
     name = server.name
     hold = snapshot.find_hold(name)
+    # A downtime of version 0.7.0 has written `disabled` without a mark, so only its hold shows who wrote it.
+    has_console_written_lines = hold is not None and hold.is_persisted
+    disabled_by_hand = [] if has_console_written_lines else list_disabled_by_hand(snapshot, server.entries)
     is_forced = parameters.get(PERSIST_PARAMETER.name) == FORCE
-    by_hand = [] if hold and hold.is_persisted else list_disabled_by_hand(snapshot, server.entries)
-    disabled = [entry for entry in server.entries if (line := _find_line(snapshot, entry)) and line.is_disabled]
-    enabled = [to_backend_server(entry) for entry in disabled if is_forced or entry not in by_hand]
-    deleted = list_deleted_entries(snapshot, server)
-    enabled += [each for each in deleted if (line := _find_line(snapshot, each)) and line.is_disabled_by_console]
-    edits, obstacles = _plan_edits(snapshot, enabled, lambda line, _: line.ready if line else None)
+    left_disabled = [] if is_forced else disabled_by_hand
+
+    locations = _list_lines_to_enable(snapshot, server, left_disabled)
+    edits, obstacles = _plan_edits(snapshot, locations, lambda line, _: line.ready if line else None)
     for entry in server.entries:
-        if entry in by_hand and not is_forced:
+        if entry in left_disabled:
             fix = f"remove `disabled` there, or run `ready {name} --persist {FORCE}`"
             obstacles.append(Obstacle(entry.balancer, Reason(f"its configuration disables {name}"), fix))
         elif obstacle := _find_return_obstacle(snapshot, entry):
             obstacles.append(obstacle)
-    steps = []
-    if edits:
-        step = make_write_step(f"enable {_name_server(snapshot, edits)} in the configuration", edits)
-        # A line that cannot be written, perhaps only on the standby, must not keep the server from its clients.
-        harm = f"A reload can take {name} out of service again: correct that, and run `ready {name}`"
-        steps.append(replace(step, op=WriteConfigLines(tuple(edits), best_effort=True), failure_warning=harm))
+
+    steps = (_make_enabling_step(snapshot, name, edits),) if edits else ()
     risks = []
-    if by_hand:
-        balancers = join_names(entry.balancer for entry in by_hand)
+    if disabled_by_hand:
+        balancers = join_names(entry.balancer for entry in disabled_by_hand)
         risks.append(Risk(RiskKind.SIDE_EFFECT, f"{name} was disabled by hand on {balancers}"))
     reported = _report_obstacles(obstacles if must_last(snapshot, parameters) else (), f"can take {name} out again")
-    return join_changes(PoolChange(line_steps=tuple(steps), risks=tuple(risks)), reported)
+    return join_changes(PoolChange(line_steps=steps, risks=tuple(risks)), reported)
+
+
+def _list_lines_to_enable(
+    snapshot: Snapshot, server: AppServer, left_disabled: Sequence[PoolMember]
+) -> list[BackendServer]:
+    """Return where a return removes `disabled`. Where the server was deleted, it removes only that of a console."""
+    locations = []
+    for entry in server.entries:
+        line = _find_line(snapshot, entry)
+        if line and line.is_disabled and entry not in left_disabled:
+            locations.append(to_backend_server(entry))
+    for location in list_deleted_entries(snapshot, server):
+        line = _find_line(snapshot, location)
+        if line and line.is_disabled_by_console:
+            locations.append(location)
+    return locations
+
+
+def _make_enabling_step(snapshot: Snapshot, name: str, edits: Sequence[LineEdit]) -> Step:
+    """Return the step that removes `disabled` from the lines, and only warns if that fails.
+
+    A line that cannot be written, perhaps only on the standby, must not keep the server from its clients.
+    """
+    step = make_write_step(f"enable {_name_server(snapshot, edits)} in the configuration", edits)
+    harm = f"A reload can take {name} out of service again: correct that, and run `ready {name}`"
+    return replace(step, op=WriteConfigLines(tuple(edits), best_effort=True), failure_warning=harm)
 
 
 def persist_lines(
@@ -141,21 +174,21 @@ def persist_lines(
     weights: Mapping[BackendServer, int] | None = None,
     loaded: Sequence[LineEdit] = (),
 ) -> PoolChange:
-    """Return the change after which a reload keeps a weight, an added server or a removal. No state file has these.
+    """Return the change after which a reload keeps a weight, an added server or a removal.
 
-    `loaded` are the edits that an earlier step has made for a reload.
+    The console's state file has none of these, so `edit` changes the line at each location. `weights` are the weights
+    that the new lines set. `loaded` are the edits that an earlier step has made for a reload.
     """
     if not must_last(snapshot, parameters):
         return PoolChange()
     edits, obstacles = _plan_edits(snapshot, locations, edit, loaded)
     for location, weight in (weights or {}).items():
-        override = _find_backend(snapshot, location).find_override(location.server)
-        if override and override.weight == weight:
-            problem = f"its state file {override.path} has another weight for {location.server}"
-            obstacles.append(Obstacle(location.balancer, Reason(problem), SAVE_FIX))
-    for added in (each.location for each in edits if _find_line(snapshot, each.location) is None):
-        overruled = _find_override(_find_backend(snapshot, added), added.balancer, added.server, Admin.READY)
-        obstacles += [overruled] if overruled else []
+        if obstacle := _find_weight_override(_find_backend(snapshot, location), location, weight):
+            obstacles.append(obstacle)
+    added_servers = [each.location for each in edits if _find_line(snapshot, each.location) is None]
+    for added in added_servers:  # a state file may still have the state of an earlier server with this name
+        if obstacle := _find_override(_find_backend(snapshot, added), added.balancer, added.server, Admin.READY):
+            obstacles.append(obstacle)
     steps = (make_write_step(f"update {_name_server(snapshot, edits)} in the configuration", edits),) if edits else ()
     return replace(_report_obstacles(obstacles, "reverts this change"), line_steps=steps)
 
@@ -226,17 +259,42 @@ def explain_unwritable(backend: Backend, server: str) -> Reason | None:
 
 
 def _find_return_obstacle(snapshot: Snapshot, entry: PoolMember) -> Obstacle | None:
-    """What can take a server out at the next start, besides a line that the plan can read."""
+    """Return what can take a returned server out again at the next reload; None if nothing can.
+
+    The plan corrects the lines that it can edit. That leaves the state files, and lines that it cannot edit or read.
+    """
     backend = _find_backend(snapshot, entry)
     if overruled := _find_override(backend, entry.balancer, entry.server, Admin.READY):
         return overruled
-    if entry.saved and not entry.dynamic and entry.saved.predict_save(Admin.READY).admin is not Admin.READY:
-        return Obstacle(entry.balancer, Reason(entry.saved.explain_refusal(Admin.READY) or ""))
+    is_in_configuration = not entry.dynamic
+    saved = entry.saved
+    if is_in_configuration and saved and saved.predict_save(Admin.READY).admin is not Admin.READY:
+        return Obstacle(entry.balancer, Reason(saved.explain_refusal(Admin.READY) or ""))
     uneditable = backend.find_uneditable_line(entry.server)
-    if uneditable and uneditable.is_disabled is not False and not entry.dynamic:
-        return Obstacle.from_reason(entry.balancer, uneditable.reason)
-    failure = None if backend.uneditable else _find_read_failure(backend)
+    if is_in_configuration and uneditable:
+        may_be_disabled = uneditable.is_disabled is not False  # None: unknown
+        if may_be_disabled:
+            return Obstacle.from_reason(entry.balancer, uneditable.reason)
+    if backend.uneditable:  # such lines show that the file was read
+        return None
+    failure = _find_read_failure(backend)
     return Obstacle.from_reason(entry.balancer, failure) if failure else None
+
+
+def _find_weight_override(backend: Backend, location: BackendServer, weight: int) -> Obstacle | None:
+    """Return the site's state file as an obstacle if it overrules this weight in the line of a server.
+
+    HAProxy prefers the saved weight while the line has the weight that it had when the file was saved. Example: the
+    line had 100 and the running server 50. A line with 100 then gives 50, and a line with 80 gives 80.
+    """
+    override = backend.find_override(location.server)
+    if override is None:
+        return None
+    overruled_weight = override.weight  # 100 in the example, not the saved 50
+    if weight != overruled_weight:
+        return None
+    problem = f"its state file {override.path} has another weight for {location.server}"
+    return Obstacle(location.balancer, Reason(problem), SAVE_FIX)
 
 
 def _find_override(backend: Backend, balancer: str, server: str, admin: Admin) -> Obstacle | None:
