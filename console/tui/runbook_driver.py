@@ -215,23 +215,40 @@ class RunbookDriver:
         self.change_signal.publish(self)
 
     def show_notice(self, event: RunbookEvent) -> None:
-        if self.events and _is_replaced(self.events[0][1], event):
-            self.events.popleft()
-        self.events.appendleft((datetime.now(UTC), event))
+        """Update everything that the screens show of the runbook with its next event, and notify them."""
+        self._add_to_event_list(event)
         if self.outlook:
             self.outlook.add_event(event, time.monotonic())
-        if event.task is not None and not event.is_omitted and event.kind != "left out":
-            self._enter_stage(event.task, restart=event.kind == "stage")
-            if event.kind in ("done", "skipped"):
-                self._durations_s[event.task.key] = self.get_duration_s(event.task.key) or 0.0
+        self._follow_stage(event)
+        self._follow_change(event)
+        if self._clients:
+            self._clients.add_event(event, self._get_snapshot)
+        self.change_signal.publish(self)
+
+    def _add_to_event_list(self, event: RunbookEvent) -> None:
+        """Put the event first in `events`. A newer state of the same wait or output replaces the previous one."""
+        if self.events:
+            _, previous = self.events[0]
+            if _is_replaced(previous, event):
+                self.events.popleft()
+        self.events.appendleft((datetime.now(UTC), event))
+
+    def _follow_stage(self, event: RunbookEvent) -> None:
+        """Make the event's stage the current one, and keep its duration when it ends."""
+        is_left_out = event.is_omitted or event.kind == "left out"
+        if event.task is None or is_left_out:
+            return
+        self._enter_stage(event.task, restart=event.kind == "stage")
+        if event.kind in ("done", "skipped"):
+            self._durations_s[event.task.key] = self.get_duration_s(event.task.key) or 0.0
+
+    def _follow_change(self, event: RunbookEvent) -> None:
+        """Keep the plan of the current stage, and the ID of its run as soon as that has begun."""
         if event.kind == "plan":
             self.plan = event.plan
             self.change_run_id = ""
         if event.action_event is not None:
             self.change_run_id = event.action_event.run_id
-        if self._clients:
-            self._clients.add_event(event, self._get_snapshot)
-        self.change_signal.publish(self)
 
     def _enter_stage(self, task: StageTask, restart: bool) -> None:
         if restart or self.task is None or task.key != self.task.key:

@@ -15,31 +15,54 @@ CONTAINER_SCRIPT = """echo "source=the environment of the container $3"
 """
 PASSWORK_SETTINGS_PATTERN = r"^\s*(HEALTH_CHECK_TOKEN|APP_URL|TRUSTED_PROXIES)\s*="
 SETTING_PATTERN = re.compile(r"""^[ \t]*(\w+)[ \t]*=[ \t]*(?:"(.*?)"|'(.*?)'|(\S*))""", re.MULTILINE)
+PUBLIC_URL_PATTERN = re.compile(r"https?://(?P<host>[\w.-]+)(:\d+)?(/|$)", re.ASCII)
 TIMEOUT_S = 20.0
 
 
 async def read_application(shell: api.Shell, inventory: api.Inventory) -> api.WrittenApplication:
+    """Return what the application on a host is configured with: its members and, for Passwork, its own settings."""
     installation = inventory.application_settings
-    files = [join(installation["directory"], path) for path in installation.get("equal_files", ())]
-    places = list(files)
-    output = ""
-    if inventory.settings.get("service", {}).get("plugin", "systemd") == "systemd":
-        places += [f"unit:{name}" for name in inventory.services]
-    else:
-        for container in (await list_containers(shell))[0]:
-            if container.name in inventory.services:
-                places += [path for _, path in container.mounts]
-                output += await _run_filter(shell, CONTAINER_SCRIPT, container.plugin, container.name)
-    output += await _run_filter(shell, STRINGS_SCRIPT, *places)
-    settings = await _read_passwork_settings(shell, files[0]) if inventory.health_plugin else {}
-    public_name = re.match(r"https?://([\w.-]+)(:\d+)?(/|$)", settings.get("APP_URL", ""), re.ASCII)
+    settings_files = [join(installation["directory"], path) for path in installation.get("equal_files", ())]
+    output = await _search_connection_strings(shell, inventory, settings_files)
+    settings = await _read_passwork_settings(shell, settings_files[0]) if inventory.health_plugin else {}
+    public_url = PUBLIC_URL_PATTERN.match(settings.get("APP_URL", ""))
     return api.WrittenApplication(
-        members_by_source=next(filter(None, map(_parse_sources, re.split("(?m)^rank$", output))), {}),
-        settings_path="".join(files[:1]),
+        members_by_source=_parse_most_reliable_sources(output),
+        settings_path=settings_files[0] if settings_files else "",
         health_token=settings.get("HEALTH_CHECK_TOKEN", ""),
-        public_name=public_name[1] if public_name else "",
+        public_name=public_url["host"] if public_url else "",
         trusted_proxies=tuple(re.findall(r"[^\s,]+", settings.get("TRUSTED_PROXIES", ""))),
     )
+
+
+async def _search_connection_strings(shell: api.Shell, inventory: api.Inventory, settings_files: list[str]) -> str:
+    """Return the hosts of the application's connection strings with their sources, in the format of `strings.sh`.
+
+    It searches the settings files, and the application's units, or else the environment and mounts of its containers.
+    """
+    places = list(settings_files)
+    container_output = ""
+    service_plugin = inventory.settings.get("service", {}).get("plugin", "systemd")
+    if service_plugin == "systemd":
+        places += [f"unit:{name}" for name in inventory.services]
+    else:
+        containers, _notes = await list_containers(shell)
+        for container in containers:
+            if container.name in inventory.services:
+                places += [path for _, path in container.mounts]
+                container_output += await _run_filter(shell, CONTAINER_SCRIPT, container.plugin, container.name)
+    return container_output + await _run_filter(shell, STRINGS_SCRIPT, *places)
+
+
+def _parse_most_reliable_sources(output: str) -> dict[str, tuple[api.WrittenServer, ...]]:
+    """Return the members by source, from the first section of the output that has any.
+
+    A line `rank` separates the sections, and the most reliable one comes first.
+    """
+    for section in re.split("(?m)^rank$", output):
+        if members_by_source := _parse_sources(section):
+            return members_by_source
+    return {}
 
 
 async def _run_filter(shell: api.Shell, script: str, *arguments: str) -> str:

@@ -27,16 +27,21 @@ class OpenRuns:
         return sorted((record for run in runs for record in run), key=lambda record: record.seq)
 
     def add(self, record: Record) -> None:
-        """Apply the next record of the journal. Raises sqlite3.Error."""
-        group = self._select_group(record)
+        """Keep the next record of the journal if its run is unfinished, and forget the runs that it finishes.
+
+        A run that was forgotten can become unfinished again; its earlier records are then read from the journal.
+        Raises sqlite3.Error.
+        """
         run = record.run_or_runbook_id
         if not run:
             return
-        if run in group or isinstance(record.event, events.Opening):
-            group.setdefault(run, []).append(record)
-        elif _reopens(record):
-            history = (earlier for earlier in find_run_records(self._path, run) if earlier.seq < record.seq)
-            group[run] = [*(earlier for earlier in history if self._select_group(earlier) is group), record]
+        group = self._select_group(record)
+        if run in group:
+            group[run].append(record)
+        elif isinstance(record.event, events.Opening):
+            group[run] = [record]
+        elif _may_reopen_run(record):
+            group[run] = [*self._read_earlier_records(record), record]
         else:
             return
         if _ends_runbook(record):
@@ -44,7 +49,14 @@ class OpenRuns:
         elif isinstance(record.event, events.RunEnd):
             self._drop_finished(group[run][0].target)
 
+    def _read_earlier_records(self, record: Record) -> list[Record]:
+        """Return the records of the same run or runbook before this one. Raises sqlite3.Error."""
+        group = self._select_group(record)
+        records = find_run_records(self._path, record.run_or_runbook_id)
+        return [other for other in records if other.seq < record.seq and self._select_group(other) is group]
+
     def _select_group(self, record: Record) -> dict[str, list[Record]]:
+        """Return the open runbooks or the open runs, whichever the record is about."""
         return self._runbooks if isinstance(record.event, events.RunbookJournalEvent) else self._runs
 
     def _drop_finished(self, target: str | None) -> None:
@@ -66,8 +78,14 @@ def _ends_runbook(record: Record) -> bool:
     return isinstance(event, events.RunbookFinished) and events.read_runbook_outcome(event.outcome).is_final
 
 
-def _reopens(record: Record) -> bool:
-    """Whether a run that counted as finished may be unfinished after this record."""
-    if isinstance(record.event, events.PlanFinished):
+def _may_reopen_run(record: Record) -> bool:
+    """Whether a run or runbook that counted as finished may be unfinished after this record.
+
+    That is so if the record shows new work on it, or an end that is not final.
+    """
+    event = record.event
+    if isinstance(event, events.PlanFinished):
         return record.outcome in (Outcome.PARTIAL, Outcome.UNKNOWN)
-    return isinstance(record.event, events.Work | events.RunbookEnd) and not _ends_runbook(record)
+    if isinstance(event, events.RunbookEnd):
+        return not _ends_runbook(record)
+    return isinstance(event, events.Work)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
 from console.cluster.evidence.clues import Clue, ClueKind, Resource
 from console.cluster.evidence.quotes import DETECTION_TIME, RECENT_TIME, SLOW_DETECTION_TIME, Fault
@@ -16,40 +17,66 @@ EFFECT_RESOURCES = (Resource.WORKERS, Resource.CPU)
 """The resources that also run out as an effect of other faults."""
 
 
+class _MergedClue(NamedTuple):
+    """A clue that one or more nodes have, and the fact that names these nodes."""
+
+    clue: Clue
+    fact: HostFact
+    is_on_all_peers: bool
+
+
+class _Change(NamedTuple):
+    """A run of an operator, or a change on a host."""
+
+    fact: HostFact
+    is_main: bool
+    """Whether it is a run, or comes from a main clue (`Clue.is_main`)."""
+
+
 def list_facts(fault: Fault, reports: Mapping[str, NodeReport]) -> list[HostFact]:
     """Ended processes, used-up resources and slow operations; causes before their effects.
 
     Servers that wait for the same thing run out of workers one after the other, so their peers are no comparison.
     """
     since = fault.noticed_at - SLOW_DETECTION_TIME
-    found = [item for item in _merge_nodes(fault, reports, since, fault.now) if not is_earlier_fault(item[0], fault)]
-    lacks_workers = any(clue.resource is Resource.WORKERS for clue, _, _ in found)
-    facts = [(clue, fact) for clue, fact, is_shared in found if _may_explain(clue) and (lacks_workers or not is_shared)]
+    merged = _merge_nodes(fault, reports, since, fault.now)
+    found = [each for each in merged if not is_earlier_fault(each.clue, fault)]
+    lacks_workers = any(each.clue.resource is Resource.WORKERS for each in found)
+    causes = [each for each in found if _may_explain(each.clue) and (lacks_workers or not each.is_on_all_peers)]
 
     def rank(clue: Clue) -> tuple[bool, ...]:
         return not clue.is_main, clue.resource in EFFECT_RESOURCES, clue.resource is None
 
-    return [fact for _, fact in sorted(facts, key=lambda pair: rank(pair[0]))]
+    return [each.fact for each in sorted(causes, key=lambda each: rank(each.clue))]
 
 
 def list_changes(
     fault: Fault, reports: Mapping[str, NodeReport], runs: Iterable[HostFact], began_at: datetime | None
 ) -> list[HostFact]:
-    """What has happened on the hosts, and the runs of operators, just before the fault; the newest first.
+    """Return the changes on the hosts and the runs of operators before the fault: main ones first, then the newest.
 
     If something has happened right before it, changes from minutes earlier would only distract. A file that was
     changed then comes first: it says more than the reload after it, and the card may have room for only one.
     """
     since = began_at - CHANGE_TIME if began_at else fault.noticed_at - RECENT_TIME
     until = began_at or fault.noticed_at
-    changes = [(False, run) for run in runs if run.at and since <= run.at <= until]
-    found = [(clue, fact) for clue, fact, _ in _merge_nodes(fault, reports, since, until)]
-    changes += ((not clue.is_main, fact) for clue, fact in found if clue.kind is ClueKind.CHANGE)
-    files = [fact for clue, fact in found if clue.change == "files" and clue.at and until - clue.at <= DETECTION_TIME]
-    if any(change.at and until - change.at <= DETECTION_TIME for _, change in changes):
-        changes = [pair for pair in changes if pair[1].at and until - pair[1].at <= SLOW_DETECTION_TIME]
-    changes.sort(key=lambda pair: (pair[0], pair[1] not in files, until - (pair[1].at or since)))
-    return [change for _, change in changes]
+
+    def is_within(period: timedelta, at: datetime | None) -> bool:
+        return at is not None and until - at <= period
+
+    found = list(_merge_nodes(fault, reports, since, until))
+    changes = [_Change(run, is_main=True) for run in runs if run.at and since <= run.at <= until]
+    changes += [_Change(each.fact, each.clue.is_main) for each in found if each.clue.kind is ClueKind.CHANGE]
+    has_change_right_before = any(is_within(DETECTION_TIME, change.fact.at) for change in changes)
+    if has_change_right_before:
+        changes = [change for change in changes if is_within(SLOW_DETECTION_TIME, change.fact.at)]
+    new_files = [each.fact for each in found if each.clue.change == "files" and is_within(DETECTION_TIME, each.clue.at)]
+
+    def rank(change: _Change) -> tuple[bool, bool, timedelta]:
+        age = until - (change.fact.at or since)
+        return not change.is_main, change.fact not in new_files, age
+
+    return [change.fact for change in sorted(changes, key=rank)]
 
 
 def find_start_time(report: NodeReport) -> datetime | None:
@@ -85,8 +112,8 @@ def _may_explain(clue: Clue) -> bool:
 
 def _merge_nodes(
     fault: Fault, reports: Mapping[str, NodeReport], since: datetime, until: datetime
-) -> Iterator[tuple[Clue, HostFact, bool]]:
-    """The present states, and the events of a period, each once for all nodes, and whether all peers have it too."""
+) -> Iterator[_MergedClue]:
+    """Yield the present states, and the events of a period, each once for all nodes that have it."""
     groups: dict[tuple[object, ...], dict[str, Clue]] = {}
     scope = fault.scope
     for node in (*scope.affected, *scope.below, *scope.peers):
@@ -97,8 +124,9 @@ def _merge_nodes(
                 groups.setdefault((clue.kind, clue.subject, clue.resource, event), {})[node] = clue
     for clues in groups.values():
         if nodes := tuple(node for node in clues if node not in scope.peers):
-            is_shared = bool(scope.peers) and all(peer in clues for peer in scope.peers)
-            yield clues[nodes[0]], make_fact(clues[nodes[0]], nodes), is_shared
+            is_on_all_peers = bool(scope.peers) and all(peer in clues for peer in scope.peers)
+            first = clues[nodes[0]]
+            yield _MergedClue(first, make_fact(first, nodes), is_on_all_peers)
 
 
 def make_fact(clue: Clue, nodes: tuple[str, ...]) -> HostFact:

@@ -5,13 +5,24 @@ from console.cluster.layout import Layout
 
 
 def list_named_nodes(layout: Layout, typed: str, *, new_role: str = "", role: str = "") -> list[str]:
-    """The nodes that a name can mean. With `role`, the name or address of a machine means its nodes with that role."""
+    """Return the nodes that a typed name can mean. Several mean that it is ambiguous.
+
+    `role` is the role of the existing node that the caller expects. The name or address of a machine then means its
+    nodes with that role: for `app`, the machine host1 means the application server on it, and not its member.
+
+    `new_role` is the role for which the caller adds a host. The name may then be that of a new host, so it is not taken
+    for an address, or for the short name of a node with another role.
+    """
     names = _list_by_name(layout, typed, new_role)
-    in_role = {node.name: node.machine for node in layout.role(role)}
-    if len(names) == 1 and names[0] in in_role:
+    machines_by_expected_node = {node.name: node.machine for node in layout.role(role)}
+    is_one_expected_node = len(names) == 1 and names[0] in machines_by_expected_node
+    if is_one_expected_node:
         return names
     machine = _find_machine(layout, typed, names)
-    return [name for name, own in in_role.items() if machine and own == machine] or names
+    if not machine:
+        return names
+    expected_on_machine = [name for name, its_machine in machines_by_expected_node.items() if its_machine == machine]
+    return expected_on_machine or names
 
 
 def can_take_role(layout: Layout, machine: str, role: str) -> bool:
@@ -31,7 +42,7 @@ def _find_machine(layout: Layout, typed: str, names: list[str]) -> str | None:
 
 
 def _list_by_name(layout: Layout, typed: str, new_role: str) -> list[str]:
-    """The node or load balancer with exactly this name; otherwise all with this short name, or host name as address.
+    """Return the node or load balancer with exactly this name, or else all that have it as short name or address.
 
     With `new_role`, it may be a new host for that role: only the names of the nodes of that role count.
     """
@@ -41,7 +52,9 @@ def _list_by_name(layout: Layout, typed: str, new_role: str) -> list[str]:
     names = [node.name for node in layout.role(new_role)] if new_role else layout.names
     by_short_name = [name for name in names if _is_short_name(host, normalize_host(name))]
     by_address = [node.name for node in layout.nodes if normalize_host(node.address) == host]
-    return list(dict.fromkeys(by_short_name if new_role or is_ip(host) else by_short_name + by_address))
+    may_mean_address = not new_role and not is_ip(host)
+    matches = by_short_name + by_address if may_mean_address else by_short_name
+    return list(dict.fromkeys(matches))
 
 
 def _is_short_name(short: str, name: str) -> bool:

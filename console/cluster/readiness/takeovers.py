@@ -1,4 +1,11 @@
-"""Puts into words what each tier would do after a loss. The model of the site decides whether clients are served."""
+"""Puts into words what each tier would do after a loss. The model of the site decides whether clients are served.
+
+Some nodes may be unreadable, so the model is asked about several worlds. A world is one guess at the states of those
+nodes, and a `Service` is what clients get in one world. A takeover is certain only if the worlds agree.
+
+Example: lb1 is lost, and lb2 cannot be read. The address works in the world in which lb2 works, and is closed in the
+world in which it is down. So the result is unknown: "it depends on lb2, which cannot be read".
+"""
 
 from collections.abc import Iterator, Sequence, Set
 from functools import partial
@@ -53,10 +60,24 @@ class Takeover(Immutable):
 def predict_takeovers(snapshot: Snapshot, lost: Set[str]) -> Iterator[Takeover]:
     """Yield what each tier would do that the loss of these nodes concerns."""
     site = read_site(snapshot)
-    worlds = (*list_worst_worlds(site), find_best_world(site))
-    services = [site.serve({**world, **dict.fromkeys(lost, State.DOWN)}) for world in worlds]
+    services = _list_services_after_loss(site, lost)
     yield from (replace(takeover, service="requests") for takeover in _predict_requests(site, lost, services))
     yield from (replace(takeover, service="writes") for takeover in _predict_writes(site, lost, services))
+
+
+def _list_services_after_loss(site: Site, lost: Set[str]) -> list[Service]:
+    """Return what clients would get after the loss: in each of the worst worlds, and then in the best one."""
+    worlds = (*list_worst_worlds(site), find_best_world(site))
+    lost_states = dict.fromkeys(lost, State.DOWN)
+    return [site.serve({**world, **lost_states}) for world in worlds]
+
+
+def _get_cautious_service(services: Sequence[Service]) -> Service:
+    """Return the service of the first of the worst worlds.
+
+    In it, no unread server or member works, and each unread load balancer has its likeliest state.
+    """
+    return services[0]
 
 
 def describe_cut_off_servers(snapshot: Snapshot, lost: Set[str]) -> str | None:
@@ -82,16 +103,17 @@ def _predict_requests(site: Site, lost: Set[str], services: Sequence[Service]) -
 def _predict_entrance(site: Site, entrance: Entrance, lost: Set[str], services: Sequence[Service]) -> Takeover | None:
     """Return where the clients of an entrance would go after the loss; None if they stay where they are."""
     address = entrance.address
-    results = {address not in service.closed_addresses for service in services}
+    is_closed_by_world = [address in service.closed_addresses for service in services]
     unread = [name for name in entrance.balancers if name not in lost and site.balancers[name].state is State.UNKNOWN]
     if address and not entrance.is_holder_known:
         return Takeover(None, f"the holder of {address} is unknown", UNKNOWN)
-    if len(results) > 1:
+    if any(is_closed_by_world) and not all(is_closed_by_world):
         return Takeover(None, f"it depends on {join_names(unread)}, which cannot be read", UNKNOWN)
-    fronts = services[0].fronts[address]
-    if results == {False}:
+    fronts = _get_cautious_service(services).fronts[address]
+    if all(is_closed_by_world):
         return _explain_closed_entrance(site, entrance, lost, fronts)
-    if lost.isdisjoint(entrance.holders if address else entrance.list_fronts(partial(site.get_balancer_state, {}))):
+    present_fronts = entrance.holders if address else entrance.list_fronts(partial(site.get_balancer_state, {}))
+    if lost.isdisjoint(present_fronts):
         return None
     if not address:
         effect = f"clients must switch to {join_names(fronts, 'or')}"
@@ -129,28 +151,36 @@ def _suggest_joining_election(host: FailoverStatus, address: str) -> str:
 def _predict_servers(snapshot: Snapshot, lost: Set[str], services: Sequence[Service]) -> Iterator[Takeover]:
     """Yield what the backends would do after the loss.
 
-    `services` are those of the worlds in which clients reach a load balancer.
+    `services` are those of the worlds in which clients reach a load balancer. A pool is one backend on one load
+    balancer in one world, and its `working` are the names of the servers that answer there, without the backups.
     """
     pools = [pool for service in services for pool in service.pools]
-    empty = {pool.backend for pool in pools if not pool.working}
-    for backend in sorted(empty):
-        own = [pool for pool in pools if pool.backend == backend]
-        if all(pool.success_ratio == 1 or pool.working for pool in own):
-            backups = join_names(name for pool in own for name in pool.backups)
-            yield Takeover(True, f"the backup {backups} takes over {backend}")
-        elif any(backend not in service.stopped_backends for service in services):
-            yield Takeover(None, f"the other servers of {backend} cannot be read", UNKNOWN)
-        else:
-            yield Takeover(False, f"no server is left in {backend}", "site down", "add or repair a server elsewhere")
+    emptied_backends = {pool.backend for pool in pools if not pool.working}
+    for backend in sorted(emptied_backends):
+        yield _predict_emptied_backend(backend, services)
     lost_servers = list(filter(None, map(snapshot.find_app_server, lost)))
-    if empty or not lost_servers:
+    if emptied_backends or not lost_servers:
         return
-    if untested := [pool.working for pool in pools if pool.working <= list_untested_servers(snapshot)]:
-        yield Takeover(None, f"requests may fail on {join_names(untested[0])}", UNKNOWN)
+    remaining_by_pool = [pool.working for pool in pools]
+    untested = list_untested_servers(snapshot)
+    if only_untested := [remaining for remaining in remaining_by_pool if remaining.issubset(untested)]:
+        yield Takeover(None, f"requests may fail on {join_names(only_untested[0])}", UNKNOWN)
     elif pools and any(server.is_serving for server in lost_servers):
-        count = min(len(pool.working) for pool in pools)
+        count = min(map(len, remaining_by_pool))
         servers = f"{pluralize(count, 'server')} {inflect(count, 'stays', 'stay')} in service"
         yield Takeover(True, f"{servers}, and some requests can fail until the loss is noticed")
+
+
+def _predict_emptied_backend(backend: str, services: Sequence[Service]) -> Takeover:
+    """Return what a backend would do that has no regular server left in at least one world."""
+    pools = [pool for service in services for pool in service.pools if pool.backend == backend]
+    do_backups_serve_all = all(pool.success_ratio == 1 for pool in pools if not pool.working)
+    if do_backups_serve_all:
+        backups = join_names(name for pool in pools for name in pool.backups)
+        return Takeover(True, f"the backup {backups} takes over {backend}")
+    if all(backend in service.stopped_backends for service in services):
+        return Takeover(False, f"no server is left in {backend}", "site down", "add or repair a server elsewhere")
+    return Takeover(None, f"the other servers of {backend} cannot be read", UNKNOWN)
 
 
 def _predict_writes(site: Site, lost: Set[str], services: Sequence[Service]) -> Iterator[Takeover]:
@@ -170,7 +200,7 @@ def _predict_writes(site: Site, lost: Set[str], services: Sequence[Service]) -> 
 def _predict_election(site: Site, primary: str, lost: Set[str], services: Sequence[Service]) -> Takeover:
     snapshot = site.snapshot
     replica_set = snapshot.replica_set
-    worst = services[0]
+    worst = _get_cautious_service(services)
     if worst.stopped_writes and worst.quorum:
         if not all(service.stopped_writes for service in services):
             unread = (name for name, each in site.members.items() if each.state is State.UNKNOWN and name not in lost)

@@ -17,5 +17,12 @@ BY_HAND = {PREPARE_PARAMETER.name: "no"}
 
 
 def select_resume_parameters(plan: Plan) -> dict[str, str | int | float]:
-    """Return the parameters for planning a run again. One without preparation steps cannot rely on later ones."""
-    return {**plan.parameters} if plan.preparation_length else {**plan.parameters, **BY_HAND}
+    """Return the parameters with which a run is planned again, to check whether it can be resumed.
+
+    A resumed run executes only its original steps. If none of them prepares the host, the new plan gets `--prepare no`.
+    Otherwise its checks would pass on the strength of a preparation that never runs.
+    """
+    prepares_host = plan.preparation_length > 0
+    if prepares_host:
+        return dict(plan.parameters)
+    return {**plan.parameters, **BY_HAND}

@@ -14,24 +14,33 @@ from console.cluster.snapshot.services import list_service_nodes
 
 
 def check_running_syncs(draft: Draft) -> Iterator[Check]:
-    """A warning for each such sync. A repair is more urgent than a copy, which can be repeated.
+    """Yield a failed check for each running initial sync that the plan would disturb.
 
-    Only the restart of the copying member itself is refused, because it repairs nothing.
+    It is usually only a warning: the plan may be a repair, which is more urgent than a copy that can be repeated.
     """
     snapshot = draft.snapshot
     plan = draft.plan
-    for member in snapshot.replica_set.members:
-        if member.configured and is_syncing(member) and (harm := _describe_harm(snapshot, plan, member)):
-            is_restarted = plan.effect.is_temporary and any(_is_stopped(s.op, member, snapshot) for s in plan.steps)
+    syncing_members = (member for member in snapshot.replica_set.members if member.configured and is_syncing(member))
+    for member in syncing_members:
+        if harm := _describe_harm(snapshot, plan, member):
             yield Check(
                 name=f"initial sync of {member.name}",
                 ok=False,
                 actual=harm,
                 expected="not disturbed",
                 fix=f"if this can wait, run it when {member.name} is SECONDARY",
-                is_warning_only=plan.waits_for_copy or not is_restarted,
+                is_warning_only=not _is_useless_restart(snapshot, plan, member),
                 is_harm=True,
             )
+
+
+def _is_useless_restart(snapshot: Snapshot, plan: Plan, member: Member) -> bool:
+    """Whether the plan restarts the copying member itself, which loses the copy and repairs nothing.
+
+    A plan that waits for a new copy is meant to begin it again.
+    """
+    stops_member = any(_is_stopped(step.op, member, snapshot) for step in plan.steps)
+    return stops_member and plan.effect.is_temporary and not plan.waits_for_copy
 
 
 def _describe_harm(snapshot: Snapshot, plan: Plan, member: Member) -> str | None:

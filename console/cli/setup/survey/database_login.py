@@ -40,21 +40,31 @@ class DatabaseLogin:
             return replace(found, notes=(note,))
 
     def _try_known_logins(self, found: WrittenSet) -> WrittenSet | None:
-        """Test the logins that were given, or else none. Return the set, or None if another login is needed."""
-        answers = self._answers
+        """Return the set as the given logins see it; None if the operator must be asked for a login.
+
+        If no login was given, the set may need none, so that is tested.
+        """
+        logins = list(self._answers.logins.values())
+        if not logins:
+            return self._try_without_login(found)
         try:
-            results = [run_blocking(self._test(found, login)) for login in answers.logins.values() or [None]]
-        except UsageError as error:
-            if not answers.logins:
-                return None
-            if answers.starts_at_files:
+            results = [run_blocking(self._test(found, login)) for login in logins]
+        except UsageError as refusal:
+            if self._answers.starts_at_files:
                 fix = "If the user is new, `watchkeeper config roles` prints how to create it"
-                return replace(found, notes=(f"{error.message}. {fix}",))
-            if not answers.asks:
+                return replace(found, notes=(f"{refusal.message}. {fix}",))
+            if not self._answers.asks:
                 raise
-            say(error.message, "Error: ")
+            say(refusal.message, "Error: ")
             return None
-        return results[-1]  # that of the user for changes, so the notes are about its rights
+        return results[-1]  # the last login is the one for changes, so the notes are about its rights
+
+    def _try_without_login(self, found: WrittenSet) -> WrittenSet | None:
+        """Return the set as it is seen without a login; None if it needs one."""
+        try:
+            return run_blocking(self._test(found, None))
+        except UsageError:
+            return None
 
     def _ask_for_login(self, found: WrittenSet) -> WrittenSet:
         self._answers.logins = {}
