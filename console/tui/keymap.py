@@ -75,7 +75,9 @@ class Keymap:
 
     def get_main_key(self, command: Command) -> str | None:
         """The first key of a command; None if the user has given all of them to other commands."""
-        return None if self.keys.get(command.id) == NO_KEY else self.format_keys(command).split()[0] or None
+        if self.keys.get(command.id) == NO_KEY:
+            return None
+        return self.format_keys(command).split()[0]
 
     def list_commands(self, *scopes: str) -> list[tuple[str, Command]]:
         """The commands of these screens with their keys; commands with equal texts are merged."""

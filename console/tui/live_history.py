@@ -49,7 +49,10 @@ class LiveHistory:
     @property
     def problem(self) -> str | None:
         """Why changes may be missing; None if none are."""
-        return "reading the journal…" if self._error is None else self._error or None
+        is_first_read_pending = self._error is None
+        if is_first_read_pending:
+            return "reading the journal…"
+        return self._error or None
 
     @property
     def omission(self) -> str | None:

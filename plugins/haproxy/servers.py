@@ -69,20 +69,25 @@ def parse_pool_members(
         check = parse_health(status, row.get("check_status", ""), checked=checked)
         check_config = config.get(check_backend) if checked else None
         is_template = server in facts.template_servers if facts else backend in with_free_slots
-        agent = state.agent_enabled if state else bool(row.get("agent_status")) or None
+        agent = _find_agent_state(row, state)
         agent_interval_s = (facts and facts.get_time_s(server, "agent-inter")) or DEFAULT_AGENT_INTERVAL_S
+        is_filled_by_dns = state is not None and bool(state.hostname or flags & AdminFlag.UNRESOLVED)
+        has_stick_table = facts is not None and facts.has_stick_table
+        has_resolved_line = facts is not None and facts.uses_resolver(server) and server in facts.addresses
+        # The configured weight, because slow start lowers the effective one.
+        weight_column = "uweight" if row.get("uweight") else "weight"
+        written_address = facts.addresses.get(server, "") if facts else ""
         return PoolMember(
             balancer=balancer,
             backend=backend,
             server=server,
             **parse_status(status, flags, check, row.get("tracked", "")),
-            is_slot=is_template and state is not None and bool(state.hostname or flags & AdminFlag.UNRESOLVED),
+            is_slot=is_template and is_filled_by_dns,
             unpublished=backend in unpublished,
-            # The configured weight, because slow start lowers the effective one.
-            weight=get_int(row, "uweight" if row.get("uweight") else "weight") or 0,
-            address=format_address(row, state, facts.addresses.get(server, "") if facts else ""),
+            weight=get_int(row, weight_column) or 0,
+            address=format_address(row, state, written_address),
             host_name=state.hostname if state else "",
-            sticky=by_cookie or bool(facts and facts.has_stick_table),
+            sticky=by_cookie or has_stick_table,
             slow_start_s=facts.get_time_s(server, "slowstart") if facts else None,
             checked=checked,
             check_reads_body=check_config.is_body_checked_for_server(check_server) if check_config else None,
@@ -91,10 +96,7 @@ def parse_pool_members(
             written_weight=facts.get_configured_weight(server) if facts else None,
             options=format_options(row, facts, templates[backend], version),
             refuses_deletion=_explain_needed_line(server, facts, tracker),
-            is_deleted_by_reload=facts is not None
-            and not is_template
-            and facts.uses_resolver(server)
-            and server in facts.addresses,
+            is_deleted_by_reload=has_resolved_line and not is_template,
             backup=(get_int(row, "bck") or 0) > 0,
             position=position,
             agent=agent,
@@ -103,6 +105,13 @@ def parse_pool_members(
         )
 
     return tuple(make_member(n, row) for servers in by_backend.values() for n, row in enumerate(servers))
+
+
+def _find_agent_state(row: StatsRow, state: ServerState | None) -> bool | None:
+    """Return whether the server's agent check is enabled; None if it is not known to have one."""
+    if state:
+        return state.agent_enabled
+    return True if row.get("agent_status") else None
 
 
 def read_activity(row: StatsRow, upgraded_backends: Set[str]) -> dict[str, Any]:

@@ -127,23 +127,27 @@ def make_pool_member(balancer: str, backend: str, name: str, section: BackendSec
     stats = section.stats.get(name, {})
     config = section.configured_servers.get(name)
     status = str(stats.get("status", "")).upper()
-    settings = {**section.default_server, **(config or {})}
+    own_settings = config or {}
+    settings = {**section.default_server, **own_settings}
     checked = _shows_check(stats)
     if status.startswith("MAINT") and not checked:  # its check is paused, so the statistics have no result
         checked = settings.get("check") == "enabled" if config else section.has_checks
     check = parse_health(status, str(stats.get("check_status", "")), checked=checked)
     host = str(running["address"]).strip("[]")
+    address = f"[{host}]:{running['port']}" if ":" in host else f"{host}:{running['port']}"
+    is_sticky = section.has_cookie and bool(own_settings.get("cookie"))
+    is_backup = settings.get("backup") == "enabled" or bool(stats.get("bck"))
     return PoolMember(
         balancer=balancer,
         backend=backend,
         server=name,
-        **parse_status(status, _read_admin_flags(running, config or {}, status), check, str(stats.get("tracked", ""))),
+        **parse_status(status, _read_admin_flags(running, own_settings, status), check, str(stats.get("tracked", ""))),
         check_says=str(stats.get("check_status", "")),
         weight=_get_weight(running, config, stats),
         sessions=_get_int(stats, "scur"),
         queue=_get_int(stats, "qcur") or 0,
-        address=f"[{host}]:{running['port']}" if ":" in host else f"{host}:{running['port']}",
-        sticky=section.has_cookie and bool((config or {}).get("cookie")),
+        address=address,
+        sticky=is_sticky,
         side_effects=section.side_effects,
         maint_ending_rule=MAINT_ENDING_RULE if "on-marked-down" in settings else "",
         checked=checked,
@@ -151,8 +155,8 @@ def make_pool_member(balancer: str, backend: str, name: str, section: BackendSec
         **read_counters(_convert_stats(SERVER_TYPE, backend, stats)),
         dynamic=config is None,
         written_weight=None if config is None else int(config.get("weight", 1)),
-        options=format_options(config or {}),
-        backup=settings.get("backup") == "enabled" or bool(stats.get("bck")),
+        options=format_options(own_settings),
+        backup=is_backup,
         changed_s=_get_int(stats, "lastchg"),
     )
 

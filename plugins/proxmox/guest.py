@@ -105,7 +105,8 @@ class Guest:
             )
         result = str(task.get("exitstatus") or "the task failed")
         self.warnings = await self._read_warnings(upid, result) if WARNINGS_PATTERN.fullmatch(result) else ""
-        return None if result == "OK" or self.warnings else result or None
+        has_succeeded = result == "OK" or bool(self.warnings)
+        return None if has_succeeded else result
 
     async def _read_task(self, upid: str) -> Any:
         try:

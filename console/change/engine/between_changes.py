@@ -40,7 +40,9 @@ async def restore_held_servers(cluster: LiveCluster, reason: str) -> tuple[Outco
 
         async def restore(run: Run, lock: ClusterLock) -> str | None:
             answer = await OperationSender(run, cluster, lock).send_again(op, description)
-            return None if answer.accepted else answer.message or None
+            if answer.accepted:
+                return None
+            return answer.message or None
 
         plan = next(plan for server, plan in plans.items() if find_lost_states(snapshot, [server]))
         result = await _work_with_lock(cluster, plan, reason, description, restore)

@@ -41,7 +41,9 @@ async def _release_serving_servers(name: str, cluster: LiveCluster, sender: Oper
         answer = await sender.send_again(RemoveSavedStates(name, servers), description)
     except (Refused, LockLost) as problem:
         return str(problem)
-    return None if answer.accepted else answer.message or None
+    if answer.accepted:
+        return None
+    return answer.message or None
 
 
 async def describe_unsaved_state(plan: Plan, cluster: LiveCluster) -> str | None:

@@ -134,7 +134,9 @@ class StepProver:
         reader = ProofEvaluator(wait.proof, self._cluster, time.monotonic(), wait.timeout_s)
         evaluate = partial(reader.evaluate, sessions_ended=bool(self._forced_step))
         result = await wait_until(evaluate, wait.timeout_s, holds=is_satisfied)
-        return None if result.is_satisfied else result.message or None
+        if result.is_satisfied:
+            return None
+        return result.message or None
 
     def _plan_wait(self, deadline_s: float) -> Step | None:
         """Return a wait for sessions, for a plan without one: in the pools where its target gets no new requests."""

@@ -84,6 +84,11 @@ class RunState(Immutable, kw_only=True):
         impacts = (r.event.client_impact for r in reversed(records) if isinstance(r.event, events.PlanFinished))
         confirmed = next((r.event for r in work if isinstance(r.event, events.PlanConfirmed)), events.PlanConfirmed())
         runbook_name = first.event.name if isinstance(first.event, events.RunbookBegan) else ""
+        action = main.action or first.kind
+        last_message = (end or records[-1]).event.message or ""
+        newest_impact = next(impacts, None) or ""
+        started_steps = [record.step or 0 for record, _ in intents]
+        has_operation_result = last_record is not None and any(record.seq > last_record.seq for record in results)
         return cls(
             run_id=first.run_or_runbook_id,
             cluster=first.cluster,
@@ -91,7 +96,7 @@ class RunState(Immutable, kw_only=True):
             ended_at=end.at if end else None,
             operator=first.operator,
             user=first.user,
-            action=f"runbook {runbook_name}" if runbook_name else main.action or first.kind,
+            action=f"runbook {runbook_name}" if runbook_name else action,
             effect=main.effect,
             target=main.target or "",
             title=confirmed.title,
@@ -99,16 +104,16 @@ class RunState(Immutable, kw_only=True):
             reason=next((record.reason for record in records if record.reason), ""),
             plan_hash=main.plan_hash or "",
             outcome=Outcome.CORRUPT if first.corruption_reason else _determine_outcome(work, end),
-            message=first.corruption_reason or (end or records[-1]).event.message or "",
-            client_impact=(next(impacts, None) or "").removeprefix("Clients: "),
+            message=first.corruption_reason or last_message,
+            client_impact=newest_impact.removeprefix("Clients: "),
             is_runbook=isinstance(first.event, events.RunbookJournalEvent),
             has_begun=bool(work),
             step_count=next((r.event.step_count for r in work if isinstance(r.event, events.RunBegin)), 0),
             verified_step_count=len({record.step for record in proofs if record.outcome == "success"}),
-            last_started_step=(last_record.step or 0) if last_record else 0,
-            highest_started_step=max((record.step or 0 for record, _ in intents), default=0),
+            last_started_step=started_steps[-1] if started_steps else 0,
+            highest_started_step=max(started_steps, default=0),
             last_intent=last_intent,
-            has_operation_result=last_record is not None and any(record.seq > last_record.seq for record in results),
+            has_operation_result=has_operation_result,
             has_sent_changes=any(intent.command for _, intent in intents),
             records=tuple(records),
         )

@@ -136,14 +136,18 @@ def explain_reverted_change(
     unread = [balancer.name for balancer in snapshot.balancers if balancer.health is not Health.UP]
     proof = drop_balancers(_make_lasting_proof(plan, progress, snapshot), unread, substitute=None)
     result = proof.evaluate(snapshot, since_s) if proof else None
-    return None if result is None or result.is_satisfied or result.is_data_missing else result.message or None
+    if result is None or result.is_satisfied or result.is_data_missing:
+        return None
+    return result.message or None
 
 
 def explain_unchecked_change(plan: Plan, progress: RunbookProgress, snapshot: Snapshot, since_s: float) -> str | None:
     """Return why the effect of a plan that was not reverted cannot be confirmed either; None if it can."""
     proof = _make_lasting_proof(plan, progress, snapshot)
     result = proof.evaluate(snapshot, since_s) if proof else None
-    return None if result is None or result.is_satisfied else result.message or None
+    if result is None or result.is_satisfied:
+        return None
+    return result.message or None
 
 
 def _make_lasting_proof(plan: Plan, progress: RunbookProgress, snapshot: Snapshot) -> Proof | None:

@@ -25,7 +25,9 @@ def find_unrepaired_fault(snapshot: Snapshot, name: str) -> str | None:
     if balancer is None or balancer.failover is None or hold is None:
         return None
     is_repaired = balancer.health is Health.UP and _passes_again(snapshot, balancer.failover, hold.fault)
-    return None if is_repaired else hold.fault or None
+    if is_repaired:
+        return None
+    return hold.fault or None
 
 
 def describe_missing_evidence(snapshot: Snapshot, name: str) -> str | None:

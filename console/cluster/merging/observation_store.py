@@ -64,6 +64,7 @@ from console.cluster.snapshot import (
     ConsoleState,
     Finding,
     Health,
+    Hold,
     PoolChanges,
     Probe,
     ServiceAvailability,
@@ -430,18 +431,23 @@ def _with_shared_state(
     view = seen.view
     age_s = seen.get_age_s(now_s)
     aged = assess_health(None if is_not_read_yet(view) else seen, view.health, view.reason, now_s, stale_after_s)
-    is_known = aged.health is Health.UP or (view.is_read_only and not seen.is_stale(now_s, stale_after_s))
+    is_up = aged.health is Health.UP
+    is_known = is_up or (view.is_read_only and not seen.is_stale(now_s, stale_after_s))
     lease = view.lease and replace(view.lease, left_s=view.lease.left_s - age_s)
+    is_lease_running = lease is not None and lease.left_s > 0
+    is_lease_readable = is_up or view.is_read_only
+
+    def is_orphaned(hold: Hold) -> bool:
+        """Whether it is the stop of a node that has left the cluster. No action could end that hold."""
+        return hold.stopped and not (snapshot.find_node(hold.target) or snapshot.find_app_server(hold.target))
+
     return replace(
         snapshot,
-        lease=lease if lease and lease.left_s > 0 and (aged.health is Health.UP or view.is_read_only) else None,
-        lease_error=NO_REASON if aged.health is Health.UP else aged.reason,
+        lease=lease if is_lease_running and is_lease_readable else None,
+        lease_error=NO_REASON if is_up else aged.reason,
         expired_lease=view.expired,
         holds_problem="" if is_known else get_reason(aged),
-        # No action could end the stop of a node that has left the cluster.
-        holds=tuple(
-            h for h in view.holds if not h.stopped or snapshot.find_node(h.target) or snapshot.find_app_server(h.target)
-        ),
+        holds=tuple(hold for hold in view.holds if not is_orphaned(hold)),
         priority_holds=view.priority_holds,
         election_freezes=tuple(bar for bar in view.bars if bar.until > snapshot.at),
         approvals=tuple(approval for approval in view.approvals if snapshot.at - approval.since < MAX_APPROVAL_AGE),

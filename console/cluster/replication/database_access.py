@@ -62,7 +62,7 @@ def describe_broken_path(access: DatabaseAccess, address: str) -> str | None:
     fault = f"cannot connect to {address}" if path.ips else f"cannot resolve {split(address)[0]}"
     if path.port_problem:
         fault += f" ({path.port_problem})"
-    return f"{fault} outside the container" if access.is_outside_container else fault or None
+    return f"{fault} outside the container" if access.is_outside_container else fault
 
 
 def list_broken_paths(access: DatabaseAccess, replica_set: ReplicaSet) -> list[str]:

@@ -128,11 +128,10 @@ class FailoverStatus(WithReasons, kw_only=True):
     @property
     def standby_fault(self) -> Reason | None:
         """Why clients would fail if it took an address. A holder is judged by what its clients get instead."""
-        return (
-            self.standby_result.fault or None
-            if self.standby_result and self.is_known and not self.held_addresses
-            else None
-        )
+        is_standby = self.is_known and not self.held_addresses
+        if not is_standby or not self.standby_result:
+            return None
+        return self.standby_result.fault or None
 
     @property
     def can_take_over(self) -> bool:

@@ -33,7 +33,9 @@ class ReplayFeed(SnapshotFeed):
         self.moment = moment
 
     def find_view_problem(self, name: str) -> str | None:
-        return super().find_view_problem(name) if name in OFFERED_VIEWS else self.no_session_text or None
+        if name in OFFERED_VIEWS:
+            return super().find_view_problem(name)
+        return self.no_session_text or None
 
     @property
     def chart_samples(self) -> tuple[Sample, ...]:

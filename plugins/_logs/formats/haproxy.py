@@ -93,9 +93,11 @@ def _parse_connection(record: Record) -> Iterator[LogEntry]:
         "slow answer" if is_slow else "",
         _describe_end(session["state"], server),
     )
+    outcome = ", ".join(filter(None, outcomes)) or "connection ended"
+    is_failure = status >= 500 or session["state"][0] in FAILURE_CAUSES
     yield record.make_entry(
-        "warning" if is_slow or status >= 500 or session["state"][0] in FAILURE_CAUSES else "info",
-        f"{session['route']}: {', '.join(filter(None, outcomes)) or 'connection ended'}",
+        "warning" if is_slow or is_failure else "info",
+        f"{session['route']}: {outcome}",
         source=SOURCE,
         text=record.head.group() + _mask_captures(session),
         code=f"{status or ''} {session['state']}".strip(" -"),

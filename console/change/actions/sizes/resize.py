@@ -133,13 +133,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
     is_live = node.can_resize_live and wanted.cache_bytes is None and not needs_release
     # Before a value is entered, the checks of a restart are shown only if every change would need one.
     restart = not is_live and (wanted != Size() or not (disk_bytes or node.has_disk_config or cache))
-    sizes = (_format_title_size(title_size, parameters), disk_bytes and f"{format_exact_bytes(disk_bytes)} of disk")
+    title = _make_title(target, _format_title_size(title_size, parameters), disk_bytes)
+    changes_memory_or_cpus = bool(wanted.memory_bytes or wanted.cpus)
     leftover = _describe_leftover(node, wanted)
     plan = Plan(
-        title=f"Resize {target}" + (f" to {', '.join(str(size) for size in sizes if size)}" if any(sizes) else ""),
+        title=title,
         checks=(
             *(() if is_only_disk else check_resize_allowed(node, wanted, cache)),
-            *(check_sized_application(snapshot, target) if wanted.memory_bytes or wanted.cpus else ()),
+            *(check_sized_application(snapshot, target) if changes_memory_or_cpus else ()),
             *check_memory_for_workers(node, wanted, measure_memory_of_others(snapshot, node)),
             *check_memory_of_machine(snapshot, node, wanted),
             *check_cache_of_peer(snapshot, node, wanted),
@@ -158,11 +159,18 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Paramete
             *(service.list_plan_notes(snapshot, roles) if restart else ()),
             *list_worker_notes(snapshot, node, wanted),
             *_list_notes(wanted, needs_release),
-            *(node.resize_notes if wanted.memory_bytes or wanted.cpus else ()),
+            *(node.resize_notes if changes_memory_or_cpus else ()),
             *([f"After a rollback, {leftover}."] if leftover else ()),
         ),
     )
     return plan if restart else warn_of_worker_reload(snapshot, plan, node, wanted)
+
+
+def _make_title(target: str, size: str, disk_bytes: int) -> str:
+    sizes = [size] if size else []
+    if disk_bytes:
+        sizes.append(f"{format_exact_bytes(disk_bytes)} of disk")
+    return f"Resize {target} to {', '.join(sizes)}" if sizes else f"Resize {target}"
 
 
 def _needs_release(node: Node, wanted: Size, cache: CacheChange | None) -> bool:
