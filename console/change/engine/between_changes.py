@@ -42,7 +42,7 @@ async def restore_held_servers(cluster: LiveCluster, reason: str) -> tuple[Outco
             answer = await OperationSender(run, cluster, lock).send_again(op, description)
             if answer.accepted:
                 return None
-            return answer.message or None
+            return answer.message or "no reason given"
 
         plan = next(plan for server, plan in plans.items() if find_lost_states(snapshot, [server]))
         result = await _work_with_lock(cluster, plan, reason, description, restore)

@@ -43,7 +43,7 @@ async def _release_serving_servers(name: str, cluster: LiveCluster, sender: Oper
         return str(problem)
     if answer.accepted:
         return None
-    return answer.message or None
+    return answer.message or "no reason given"
 
 
 async def describe_unsaved_state(plan: Plan, cluster: LiveCluster) -> str | None:

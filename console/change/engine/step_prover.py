@@ -136,7 +136,7 @@ class StepProver:
         result = await wait_until(evaluate, wait.timeout_s, holds=is_satisfied)
         if result.is_satisfied:
             return None
-        return result.message or None
+        return result.message or "no reason given"
 
     def _plan_wait(self, deadline_s: float) -> Step | None:
         """Return a wait for sessions, for a plan without one: in the pools where its target gets no new requests."""

@@ -138,7 +138,7 @@ def explain_reverted_change(
     result = proof.evaluate(snapshot, since_s) if proof else None
     if result is None or result.is_satisfied or result.is_data_missing:
         return None
-    return result.message or None
+    return result.message or "no reason given"
 
 
 def explain_unchecked_change(plan: Plan, progress: RunbookProgress, snapshot: Snapshot, since_s: float) -> str | None:
@@ -147,7 +147,7 @@ def explain_unchecked_change(plan: Plan, progress: RunbookProgress, snapshot: Sn
     result = proof.evaluate(snapshot, since_s) if proof else None
     if result is None or result.is_satisfied:
         return None
-    return result.message or None
+    return result.message or "no reason given"
 
 
 def _make_lasting_proof(plan: Plan, progress: RunbookProgress, snapshot: Snapshot) -> Proof | None:

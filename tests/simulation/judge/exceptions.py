@@ -108,7 +108,7 @@ HIDDEN_FAULTS_PAGE = "docs/explanation/verdict.md"
 HIDDEN_FAULTS_SENTENCE = 'The grade of a plan, "can lose" and the next step can be wrong during these faults'
 HIDDEN_FAULTS = (
     HiddenFault(
-        "The errors of a server began in the last few seconds",
+        "A server began to fail only seconds ago",
         lambda world, node: node.fails_requests and node.failing_s < NOTICEABLE_FAILURE_S,
     ),
     HiddenFault(
@@ -116,7 +116,7 @@ HIDDEN_FAULTS = (
         lambda world, node: node.fails_requests and node.failure_count < NOTICEABLE_FAILURE_COUNT,
     ),
     HiddenFault(
-        "A server would fail its requests, but gets no clients now",
+        "A server is broken, but gets no requests at the moment",
         lambda world, node: node.fails_requests and not world.has_clients(node),
     ),
     HiddenFault(
@@ -156,7 +156,7 @@ def overlook_faults(world: World, names: Set[str]) -> World:
 
 
 UNTRIED_FAULT_SENTENCE = (
-    "Damaged data, a wrong TLS setting or a missing sudo rule may only show in a run, so one step of the card can fail"
+    "A proposed step can fail, because only a run may reveal damaged data, a wrong TLS setting or a missing sudo rule"
 )
 """It is on HIDDEN_FAULTS_PAGE too."""
 
