@@ -9,6 +9,8 @@ from typing import Any
 import rfc8785
 
 MAX_BODY_BYTES = 64 * 1024
+MAX_RECORD_BYTES = 2**20
+"""The largest record that is read, and the limit for one that must stay whole."""
 TEXT_LENGTH_LIMITS = (4096, 1024, 256, 64)
 """Limits for each text of a body that is too large, in characters; the first that is sufficient applies."""
 MAX_LIST_ITEMS = 100
@@ -45,6 +47,15 @@ def encode_body(body: Mapping[str, Any]) -> bytes:
     detail = rfc8785.dumps(body.get("detail"))
     marker = {"cut": f"({len(detail)} bytes, sha256 {hashlib.sha256(detail).hexdigest()})"}
     return rfc8785.dumps({**_truncate({**body, "detail": None}, TEXT_LENGTH_LIMITS[-1]), "detail": marker})
+
+
+def encode_whole_body(body: Mapping[str, Any]) -> bytes:
+    """Canonical bytes of a record that a resume needs whole. Raises ValueError if it is too large."""
+    encoded = rfc8785.dumps(body)
+    if len(encoded) > MAX_RECORD_BYTES:
+        size = f"the plan takes {len(encoded) // 1024} KiB, and a record may have {MAX_RECORD_BYTES // 1024} KiB"
+        raise ValueError(f"{size}. List fewer `backends` in the cluster file")
+    return encoded
 
 
 def is_truncated(value: Any) -> bool:

@@ -9,13 +9,12 @@ from pathlib import Path
 from typing import Any
 
 from console.base.system.files import format_file_uri
+from console.change.journal.body import MAX_RECORD_BYTES
 from console.change.journal.record import SCHEMA_VERSION, JournalError
 
 RecordRow = tuple[int, bytes, bytes, bytes]
 """A row of the table: the record's number, the hash of the one before, its body, and its own hash."""
 
-MAX_RECORD_BYTES = 2**20
-"""The largest record that is read; those that are written have at most 64 KiB."""
 BUSY_TIMEOUT_S = 5.0
 """Time to wait for a write by another console."""
 ROWS_PER_PAGE = 500

@@ -20,6 +20,8 @@ from console.change.journal.body import to_json_value
 KIND_KEY = "event.kind"
 SHARED_KIND_PREFIXES = ("plan.", "step.", "runbook.", "hold.", "session.lost")
 """The kinds that belong to a shared run, also those of newer versions."""
+KINDS_KEPT_WHOLE = ("plan.confirmed", "runbook.began")
+"""The kinds that are never shortened, because a run could then not be resumed or rolled back."""
 KEYS_STORED_AS_NULL = ("until", "way_back")
 KEYS_NEEDED_TO_RESUME = ("values", "defaults", "targets", "stages", "ours", "way_back")
 RUNBOOK_OUTCOME_WORDS = {Outcome.PARTIAL: "stopped", Outcome.ROLLED_BACK: "unwound"}

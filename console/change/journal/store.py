@@ -19,7 +19,7 @@ from console.base.system.process import RECORD_ORIGIN_KEY
 from console.base.values.masking import mask_values
 from console.change.journal import events
 from console.change.journal.anchor import ANCHOR_FILE, HashChainAnchor, write_syslog
-from console.change.journal.body import encode_body, to_json_value
+from console.change.journal.body import encode_body, encode_whole_body, to_json_value
 from console.change.journal.checkpoint import read_unfinished_run_records
 from console.change.journal.database import (
     SELECT_NEWEST_SQL,
@@ -237,7 +237,8 @@ class Journal:
         seq = last_seq + 1
         clock = {"@timestamp": now.isoformat(), "mono_ns": str(time.monotonic_ns())}
         position = {"seq": seq, "cluster": self.cluster, "journal_id": self.journal_id}
-        body = encode_body({**identify_writer(), **fields, **clock, **position})
+        encode = encode_whole_body if fields.get(events.KIND_KEY) in events.KINDS_KEPT_WHOLE else encode_body
+        body = encode({**identify_writer(), **fields, **clock, **position})
         digest = hash_record(prev, body)
         self._connection.execute("INSERT INTO record VALUES (?, ?, ?, ?)", (seq, body, prev, digest))
         return decode_record(seq, prev, body, digest), prev.hex()

@@ -9,9 +9,12 @@ from typing import Any
 
 import pytest
 
-from console.change.journal import JOURNAL_FILE, Journal, export_records, verify_chain
-from console.change.journal.body import MAX_BODY_BYTES
+from console.change.journal import JOURNAL_FILE, Journal, JournalError, export_records, verify_chain
+from console.change.journal.body import MAX_BODY_BYTES, MAX_RECORD_BYTES
 from console.change.journal.record import identify_writer
+from console.change.planning.plan_storage import decode_plan, encode_plan
+from tests.cluster.test_growth import add_shared_backends
+from tests.tui.fakes import StillSession
 
 
 @pytest.fixture
@@ -113,3 +116,17 @@ def test_the_environment_cannot_forge_who_wrote(journal: Journal, monkeypatch: p
         identify_writer.cache_clear()
     assert record.user == pwd.getpwuid(os.getuid()).pw_name
     assert (record.body["source.ip"], record.body["user.sudo"]) == ("192.0.2.7", "anna")
+
+
+def test_the_plan_of_a_server_in_many_backends_is_kept_whole(journal: Journal) -> None:
+    plan = StillSession(add_shared_backends(100)).make_plan("drain", "app2")
+    record = journal.append_blocking("plan.confirmed", run="a", detail={"plan": encode_plan(plan)})
+    assert len(json.dumps(dict(record.detail))) > MAX_BODY_BYTES
+    [stored] = journal.read_records()
+    assert decode_plan(stored.event.plan).hash == plan.hash
+
+
+def test_a_plan_that_cannot_be_kept_whole_is_refused(journal: Journal) -> None:
+    with pytest.raises(JournalError, match="List fewer `backends`"):
+        journal.append_blocking("plan.confirmed", run="a", detail={"plan": "x" * MAX_RECORD_BYTES})
+    assert list(journal.read_records()) == []
