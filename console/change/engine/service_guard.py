@@ -160,7 +160,8 @@ class ServiceGuard:
 
     def may_still_recover(self) -> bool:
         """Whether the time for an announced interruption still runs, and the operator still waits."""
-        return time.monotonic() < self._tolerated_until_s and not self._run.stopped_by
+        is_waited_for = not (self._run.stopped_by or self._run.confirmation.is_repair)
+        return is_waited_for and time.monotonic() < self._tolerated_until_s
 
     def find_regression(self, snapshot: Snapshot) -> str | None:
         """What has got worse, beyond what was announced; None if nothing has, or if rule 4 applies."""

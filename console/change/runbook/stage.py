@@ -287,13 +287,18 @@ class StageRunner:
         return is_no_capacity or returns_node or plan.action in (run_command.NAME, copy_file.RESTORE_NAME)
 
     def interrupt_for_failed_trial(self) -> None:
-        """Stop a change that is taking a node out, as long as it has not stopped the service of that node."""
+        """Stop a change that is taking a node out, as long as it has not stopped the service of that node.
+
+        Any other change stops waiting for requests to recover, because the failing server goes out only after it.
+        """
         run = self.current_run
         if run is None or self._progress.is_rolling_back:
             return
         takes_node_out = run.plan.effect.takes_out_of_service or run.plan.effect.is_temporary
         if takes_node_out and not any(step.op.stopped_service for step in run.plan.steps[: run.step]):
             run.stop("the failure of a returned server")
+        else:
+            run.confirmation = replace(run.confirmation, is_repair=True)
 
     @contextmanager
     def wait_for_person(self) -> Iterator[None]:

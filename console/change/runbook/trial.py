@@ -5,6 +5,7 @@
 3. It has failed if it fails its clients in two periods in a row. One is not enough in a run of hours.
 4. If it gets too few requests, it is "not measured", and the run goes on.
 5. The servers come from the journal. So a resumed run tries them all again, because hours may have passed.
+6. While majority writes wait for a stopped member, errors say nothing about a server. A wait would prolong them.
 
 `cluster/availability/returned_server.py` says what the requests of a period show. failed_trial.py acts on a failure.
 
@@ -23,6 +24,7 @@ from console.change.runbook.error import StageError
 from console.change.runbook.operator import StageTask, find_task
 from console.cluster.availability.regression import ServiceOutcomes
 from console.cluster.availability.returned_server import FULL_TRIAL_REQUESTS, MIN_TRIAL_REQUESTS, ReturnedServer, Trial
+from console.cluster.replication.arbiters import is_stopped_beside_arbiter
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 
 READ_INTERVAL_S = 0.5
@@ -182,7 +184,7 @@ class ServerTrials:
         for server in self._list_servers(snapshot):
             name = server.name
             trial = self._trials.get(name)
-            if trial and trial.is_in_doubt(snapshot):
+            if trial and trial.is_in_doubt(snapshot) and not is_stopped_beside_arbiter(snapshot):
                 doubts[name] = (
                     f"{name} does not serve as its peers do: {trial.period.count_requests(snapshot).describe()}"
                 )
@@ -221,6 +223,8 @@ class ServerTrials:
     def _is_open(self, trial: _Trial, wait_began_s: float) -> bool:
         """Whether more time may still decide this trial."""
         snapshot = self._context.session.snapshot
+        if is_stopped_beside_arbiter(snapshot):  # rule 6
+            return False
         server = snapshot.find_app_server(trial.period.name)
         if server is None or server.name in self._accepted_names or trial.period.fails_without_peer(snapshot):
             return False

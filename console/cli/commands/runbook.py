@@ -109,7 +109,7 @@ def list_runbooks(as_json: bool) -> None:
         if as_json:
             echo_json({"name": name, "title": book.table.title, "purpose": book.table.purpose, "path": str(path)})
         else:
-            echo(f"{name:<18}{book.table.title}")
+            echo(f"{name:<22}  {book.table.title}")
 
 
 @runbook.command()

@@ -1,5 +1,6 @@
 """Every bundled runbook runs, or is refused for a true reason, on sets with other members than the usual three."""
 
+import time
 from pathlib import Path
 
 import pytest
@@ -8,9 +9,12 @@ from msgspec.structs import replace
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import load_runbook
 from console.change.runbook.operator import StageTask
+from console.change.runbook.trial import MAX_DOUBT_WAIT_S
+from console.cluster.availability.returned_server import ReturnedServer
 from console.cluster.views import MemberConfig
 from console.config.locations import BUNDLED_RUNBOOKS_DIR, find_runbooks
 from tests.change.actions.maintenance.planning import set_versions
+from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, followed
 from tests.memory import World, world
@@ -142,3 +146,27 @@ async def test_an_arbiter_or_delayed_member_with_a_fault_stops_a_runbook(
         cluster.set_lag(member, DELAY_S + 60)
     outcome, [problem] = await run_runbook(tmp_path, "move-primary", cluster)
     assert (outcome, f"missing: {member}" in problem, cluster.command_log) == ("stopped", True, [])
+
+
+async def test_no_trial_is_awaited_while_majority_writes_wait_for_a_stopped_member(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Requests that wait for db2 leave the trial of app1 undecided for as long as db2 is stopped."""
+    cluster = make_set(SETS["arbiter"])
+    stopped_s: list[float] = []
+
+    def is_stopped(*_: object) -> bool:
+        if "db2" in cluster.stopped_nodes:
+            stopped_s.append(time.monotonic())
+        return "db2" in cluster.stopped_nodes
+
+    monkeypatch.setattr(ReturnedServer, "_may_hang", is_stopped)
+    runbook = load_runbook("rolling-patch", BUNDLED_RUNBOOKS_DIR)
+    values = runbook.resolve_values({"only": "app1,db2"})
+    async with (
+        memory_session(tmp_path, name=CLUSTER) as (session, _),
+        send_traffic(session, cluster, lambda _: False, 1, 0.25),
+    ):
+        run, _ = await followed(await RunbookRun.start(session, Says(), runbook, values, "a test"))
+    assert (run.progress.outcome, cluster.stopped_nodes) == ("done", set())
+    assert stopped_s[-1] - stopped_s[0] < MAX_DOUBT_WAIT_S / 2

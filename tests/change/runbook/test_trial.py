@@ -1,10 +1,12 @@
 """A server that a runbook has returned is on trial until that runbook ends."""
 
 import asyncio
+import time
 from pathlib import Path
 
 import pytest
 
+from console.change.engine.service_guard import RECOVERY_TIMEOUT_S
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion
 from console.change.runbook.report_reader import read_report
@@ -186,3 +188,20 @@ async def test_a_colleague_can_take_over_a_run_after_its_failed_trial(tmp_path: 
     async with open_console(tmp_path, "bob") as bob:
         run = await RunbookRun.resume(bob, Says(), await take_over(bob, install_runbook(tmp_path, text)))
     assert run.progress.failed_servers == {"app1": "1/app1/3"}
+
+
+async def test_a_server_that_fails_during_the_restart_of_a_member_leaves_without_delay(tmp_path: Path) -> None:
+    """Errors are tolerated for a time after the steps of a member, but not those of a server that has failed."""
+    member = '[[stages]]\nname = "member"\naction = "restart"\non = "db2"'
+    failed_s: list[float] = []
+
+    def fails(name: str) -> bool:
+        if any("stop db2" in line for line in world.command_log):
+            failed_s.append(time.monotonic())
+        return name == "app1" and bool(failed_s)
+
+    async with memory_session(tmp_path) as (session, world), send_traffic(session, world, fails, 1, 0.05):
+        run, moments = await followed(await begun(session, Says(), f"{make_runbook(RESTART)}\n{member}"))
+        assert (run.progress.outcome, list_states(world)) == ("stopped", [OUT, IN, IN]), moments[-1].message
+        assert world.stopped_nodes == set()
+        assert time.monotonic() - failed_s[0] < RECOVERY_TIMEOUT_S / 2

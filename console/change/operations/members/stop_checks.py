@@ -69,7 +69,7 @@ def _check_majority_writes(snapshot: Snapshot, member: Member) -> Check:
     )
     if stops_only_majority_writes(replica_set, soon):
         harm = f'writes with w: "majority" wait until {member.name} is back; other writes have one copy less'
-        fix = "to avoid that, replace the arbiter with a member that has data"
+        fix = "replace the arbiter with a member that has data"
         return replace(check, actual=harm, expected="acknowledged", fix=fix, is_warning_only=True, is_harm=True)
     if stops_only_majority_writes(replica_set, replace(soon, write_concern_margin=None)):
         return replace(check, fix=f"all writes would wait, so {check.fix}, or run {SET_ONE_COPY_COMMAND}")
