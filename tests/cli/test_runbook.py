@@ -83,8 +83,8 @@ def folder(tmp_path: Path) -> Path:
 
 def test_bundled_and_user_runbooks_are_listed(tmp_path: Path, folder: Path) -> None:
     _, out, _ = watchkeeper(tmp_path, "runbook", "list")
-    assert "rolling-patch     Rolling operating-system patch" in out.splitlines()
-    assert "weights           Weights" in out.splitlines()
+    assert "rolling-patch           Rolling operating-system patch" in out.splitlines()
+    assert "weights                 Weights" in out.splitlines()
 
 
 def test_a_runbook_is_shown_with_its_purpose_and_limits(tmp_path: Path) -> None:
@@ -329,7 +329,7 @@ def test_a_broken_user_runbook_does_not_hide_the_others(tmp_path: Path, folder: 
     (folder / "broken.toml").write_text(TEXT.replace('check = "every', 'check = "evry'))
     code, out, err = watchkeeper(tmp_path, "runbook", "list")
     assert code == 0
-    assert "weights           Weights" in out.splitlines()
+    assert "weights                 Weights" in out.splitlines()
     assert "broken: invalid: " in err
     assert "did you mean 'every app server serves'?" in err
 

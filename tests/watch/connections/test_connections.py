@@ -359,17 +359,17 @@ async def test_each_probe_has_a_row(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("refusal", "setting", "warns"),
+    ("refusal", "setting", "warns", "text"),
     [
-        ("", "", False),
-        ("read-only", "", True),
-        ("read-only", "[safety]\npersist = false\n", False),
+        ("", "", False, "changes are written to its configuration"),
+        ("read-only", "", True, "`persist = false`"),
+        ("read-only", "[safety]\npersist = false\n", False, "`persist = false`"),
     ],
 )
 async def test_a_row_says_whether_changes_last_and_names_the_setting(
-    tmp_path: Path, refusal: str, setting: str, warns: bool
+    tmp_path: Path, refusal: str, setting: str, warns: bool, text: str
 ) -> None:
     world(tmp_path.name).balancers["lb1"].config_read_only_reason = refusal
     row = (await rows(tmp_path, cluster_file(tmp_path.name) + setting))["lb1", "reloads"]
     assert (row.status, row.is_warning) == (ConnectionTestStatus.OK, warns)
-    assert "`persist = false`" in f"{row.message} {row.fix}"
+    assert text in f"{row.message} {row.fix}"

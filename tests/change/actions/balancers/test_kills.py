@@ -58,7 +58,8 @@ async def test_a_kill_at_any_step(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
             written(folder / "after", cluster, records[:count])
             async with open_pair(folder / "after", cluster) as (session, world):
                 recover = session.resume if resumes else session.undo
-                run = recover(record.run_id, Confirmation("a test", typed_text=plan.text_to_type))
+                # The rollback of a start stops the standby while app2 is out, which needs its name.
+                run = recover(record.run_id, Confirmation("a test", typed_text=plan.text_to_type or "lb1"))
                 assert await run.wait() is Outcome.DONE, (record.step, applied, run.events[-1].message)
                 assert describe_state(world) == describe_state(finished if resumes else make_world(case))
                 assert not clients.list_problems()
