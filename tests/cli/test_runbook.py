@@ -261,7 +261,7 @@ def test_an_unknown_name_in_a_later_stage_is_refused_before_the_first(
 
 def test_a_markdown_runbook_is_listed_shown_and_run(tmp_path: Path, folder: Path, memory: str) -> None:
     _, out, _ = watchkeeper(tmp_path, "runbook", "list")
-    assert "words             Weights, with words" in out.splitlines()
+    assert "words                   Weights, with words" in out.splitlines()
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "words")
     assert "a test\n\nWhy there are two paragraphs.\n\nThis is the second.\n" in out
     assert "    A server with less weight gets less traffic.\n\n    Its clients stay connected.\n" in out

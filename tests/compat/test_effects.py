@@ -43,17 +43,14 @@ def test_released_plans_get_their_effects(user: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "activity", "cause"),
     [
-        ("Stop db2: stop the service of db2", None, "ann"),
-        ("Restart db2", None, "restart (ann)"),
-        ("Resize db2 to 8 GiB: stop the service of db2", None, "resize (ann)"),
-        ("Freeze db2 for 5 s", None, ""),
+        ("Stop db2: stop the service of db2", None, ""),
         ("", None, ""),
         ("Any title", Activity("patch", "db2", Effect.RESTART), "patch (ann)"),
         ("Stop db2", Activity("patch", "db3", Effect.RESTART), ""),
         ("Stop db2 from voting", Activity("mute", "db2", Effect.OTHER), ""),
     ],
 )
-def test_the_title_of_a_lease_counts_only_without_an_activity(text: str, activity: Activity | None, cause: str) -> None:
+def test_only_the_activity_of_a_lease_explains_a_stop(text: str, activity: Activity | None, cause: str) -> None:
     lease = Lease(owner="ann", run="1a", says=text, activity=activity, reason="", left_s=9, fence=1)
     after = replace(with_member(calm(), "db2", health=Health.DOWN), lease=lease)
     assert [change.stopped_by for change in diff_snapshots(calm(), after) if change.kind == "health"] == [cause]
@@ -66,10 +63,7 @@ def test_the_activity_that_an_old_console_leaves_in_the_lease_is_ignored() -> No
     assert parse_lease_state({"rid": "second"}).activity is None
 
 
-@pytest.mark.parametrize(
-    ("text", "activity"),
-    [("Step down db1 in favour of db3: ask", None), ("Any", Activity("step-down", "db1", Effect.OTHER))],
-)
-def test_the_event_of_a_lease_has_its_target(text: str, activity: Activity | None) -> None:
-    lease = Lease(owner="ann", run="1a", says=text, activity=activity, reason="", left_s=9, fence=1)
+def test_the_event_of_a_lease_has_its_target() -> None:
+    activity = Activity("step-down", "db1", Effect.OTHER)
+    lease = Lease(owner="ann", run="1a", says="Any", activity=activity, reason="", left_s=9, fence=1)
     assert [change.action_target for change in diff_snapshots(calm(), replace(calm(), lease=lease))] == ["db1"]

@@ -76,7 +76,8 @@ def test_an_attribute_can_be_renamed(plans: list[dict[str, Any]]) -> None:
     assert decode_plan(json.loads(json.dumps(data))) == plan
 
 
-def test_a_plan_that_was_too_large_for_its_record_is_not_used(user: Path) -> None:
+def test_a_plan_that_was_too_large_for_its_record_is_not_used(user: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("console.change.journal.events.KINDS_KEPT_WHOLE", ())  # as the releases have written it
     steps = [{"command": "x" * 5000}] * 20
     with closing(Journal.open(user / "state", "lab")) as journal:
         for run, plan in (("whole", {"steps": steps[:1]}), ("cut", {"steps": steps})):

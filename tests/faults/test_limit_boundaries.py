@@ -140,7 +140,7 @@ async def test_an_ssh_key_is_used_up_to_its_limit(tmp_path: Path) -> None:
     path, content = tmp_path / "key", asyncssh.generate_private_key("ssh-ed25519").export_private_key()
     path.touch(0o600)
     path.write_bytes(content.ljust(64 * 1024))
-    assert await find_key_problem(path) == ""
+    assert await find_key_problem(path) is None
     path.write_bytes(content.ljust(64 * 1024 + 1))
     assert "larger than 64 KiB" in await find_key_problem(path)
 

@@ -41,7 +41,7 @@ CASES = {
     "the only server in service begins to redirect the few clients": (
         Site(server_count=2, members="five", shares_machines=True, shares_service=True, requests_per_s=0.5),
         [Fault("redirects", "app1", after_steps=21), FollowRunbook("rolling-update")],
-        "50 s  the runbook has stopped",
+        "74 s  the runbook has stopped",
     ),
     "a server that refuses every request returns during an outage": (
         Site(server_count=2),

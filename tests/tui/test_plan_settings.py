@@ -7,7 +7,7 @@ import pytest
 from textual.widgets import Button, Input, OptionList
 
 from console.change.planning.planner import find_reversal
-from console.cluster.snapshot import ServiceState, Size, Snapshot
+from console.cluster.snapshot import Admin, ServiceState, Size, Snapshot
 from console.tui.screens.node.actions import find_unavailable_reason
 from console.tui.screens.plan.screen import PlanScreen
 from console.tui.widgets.fields import ConfirmInput
@@ -95,7 +95,8 @@ async def test_a_typed_cache_does_not_follow_the_memory_and_an_empty_one_does() 
 @pytest.mark.parametrize("keys", [("tab", "tab", "tab", *"why", "tab"), ("enter", *"why", "enter")])
 @pytest.mark.thorough
 async def test_typed_text_belongs_to_the_next_field_however_fast(keys: tuple[str, ...], gap_s: float) -> None:
-    async with opened(StillSession(calm())) as pilot:
+    needs_name = with_pools(calm(), "app3", admin=Admin.MAINT)
+    async with opened(StillSession(needs_name)) as pilot:
         pilot.app.navigator.open_plan("resize", "db2")
         await pilot.pause()
         for key in (*"8GiB", *keys, *"db2"):

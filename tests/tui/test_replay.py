@@ -94,7 +94,7 @@ async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path)
         app = pilot.app
         await enter_command(pilot, "replay 03:05")
         dashboard = app.screen
-        for text in (*(f"{action.name} db1" for action in ACTIONS), "drain app1 app2", "runbooks", "interrupted"):
+        for text in (*(f"{action.name} db1" for action in ACTIONS), "drain app1 app2", "runbooks", "unfinished"):
             await enter_command(pilot, text)
             assert (app.screen, take_notices(pilot)) == (dashboard, ReplayFeed.no_session_text), text
         for command in list_commands("dashboard", "view"):

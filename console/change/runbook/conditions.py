@@ -218,15 +218,20 @@ def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     node = find_host(snapshot, target)
     current = node.boot_id if node else ""
     if not current:
-        answer, cause = "unknown", "its boot ID cannot be read"
+        answer = "unknown"
+        cause = "its boot ID cannot be read"
     elif not boot_id:
-        answer, cause = "unknown", "its boot ID was not read before"
+        answer = "unknown"
+        cause = "its boot ID was not read before"
     elif current != boot_id:
-        answer, cause = "yes", ""
+        answer = "yes"
+        cause = ""
     elif node and not is_fresh(node.age_s):  # the reading may be from before the reboot
-        answer, cause = "unknown", "its boot ID was not read just now"
+        answer = "unknown"
+        cause = "its boot ID was not read just now"
     else:
-        answer, cause = "no", "its boot ID is unchanged"
+        answer = "no"
+        cause = "its boot ID is unchanged"
     return Check(
         name=f"host of {target} rebooted",
         ok=bool(current and boot_id) and current != boot_id,

@@ -289,7 +289,7 @@ class StageRunner:
     def interrupt_for_failed_trial(self) -> None:
         """Stop a change that is taking a node out, as long as it has not stopped the service of that node.
 
-        Any other change stops waiting for requests to recover, because the failing server goes out only after it.
+        A node that is on its way back stops waiting for requests to recover: the failing server goes out after it.
         """
         run = self.current_run
         if run is None or self._progress.is_rolling_back:
@@ -297,7 +297,7 @@ class StageRunner:
         takes_node_out = run.plan.effect.takes_out_of_service or run.plan.effect.is_temporary
         if takes_node_out and not any(step.op.stopped_service for step in run.plan.steps[: run.step]):
             run.stop("the failure of a returned server")
-        else:
+        elif takes_node_out or run.plan.effect.returns_to_service:
             run.confirmation = replace(run.confirmation, is_repair=True)
 
     @contextmanager

@@ -114,7 +114,7 @@ async def test_an_ordinary_step_down_is_measured_and_replaces_a_damaged_file(tmp
 async def test_the_server_drill_shows_requests_that_do_not_recover_and_restores_the_server(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         add_probes(session, lambda: set(world.get_admin_states("app2")) == {"ready"})
-        message = await run_drill(session, "server-drill", server="app2", deadline="60")
+        message = await run_drill(session, "server-drill", server="app2", deadline="60", **{"at-deadline": ""})
         assert set(world.get_admin_states("app2")) == {"ready"}
     assert "Requests: longest gap more than 3" in message
 

@@ -54,7 +54,7 @@ async def test_a_key_that_changes_after_the_plan_is_refused(
         assert not world.command_log
         finding = session.snapshot.findings[0]
         assert (finding.code, finding.severity, finding.subject) == ("server-key-differs", "critical", target)
-        stored = msgspec.json.encode(session.snapshot.installations)
+        stored = msgspec.json.encode(session.snapshot.installations, enc_hook=str.__str__)
         assert b"wrong-key" not in stored
         assert hashlib.sha256(b"wrong-key").hexdigest()[:12].encode() not in stored
 
