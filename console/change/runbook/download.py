@@ -56,16 +56,19 @@ async def read_download_hosts(context: RunbookContext, task: StageTask) -> dict[
 class Download:
     """One pass through the stage `download`."""
 
-    def __init__(self, context: RunbookContext, task: StageTask, is_cancelled: Callable[[], bool]) -> None:
+    def __init__(
+        self, context: RunbookContext, task: StageTask, hosts: dict[str, str], is_cancelled: Callable[[], bool]
+    ) -> None:
+        """`hosts` are those that `read_download_hosts` has just returned."""
         self._context = context
         self._session = context.session
         self._task = task
         self._is_cancelled = is_cancelled
-        self._hosts: dict[str, str] = {}
+        self._hosts = hosts
 
     async def execute(self) -> AsyncIterator[RunbookEvent]:
         """Run the stage, and record its end. Raises StageError."""
-        async for event in self._choose_hosts():
+        async for event in self._check_hosts():
             yield event
         if not self._hosts:
             await self._context.record_stage_end(self._task, "left out", OTHER_COMMAND_REASON)
@@ -76,8 +79,8 @@ class Download:
         await self._context.record_stage_end(self._task, "done")
         yield RunbookEvent(kind="done", task=self._task, message=self._task.title)
 
-    async def _choose_hosts(self) -> AsyncIterator[RunbookEvent]:
-        """Find the hosts that download, and record what the run leaves out. Raises StageError."""
+    async def _check_hosts(self) -> AsyncIterator[RunbookEvent]:
+        """Record what the run leaves out, and check that the other hosts have answered. Raises StageError."""
         progress = self._context.progress
         snapshot = self._session.snapshot
         chosen = list_patch_hosts(progress.runbook, self._task.values, snapshot)
@@ -85,8 +88,6 @@ class Download:
             await self._context.record(events.MachineOmitted(stage=self._task.key, machine=machine, message=reason))
         if warning := warn_of_own_machine(progress.runbook, self._task.values, snapshot, chosen, progress.id):
             yield self._make_event(warning)
-        self._hosts = await read_download_hosts(self._context, self._task)
-        snapshot = self._session.snapshot
         for name, node in chosen.items() if self._hosts else ():
             if problem := snapshot.get_inspection(CommandHostQuestion(node)).problem:
                 raise StageError(f"cannot download on {name}: {problem}. Retry when it answers")

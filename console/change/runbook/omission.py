@@ -21,11 +21,16 @@ def explain_omission(task: StageTask, snapshot: Snapshot, progress: RunbookProgr
     return absence or task.explain_missing_role(snapshot) or None
 
 
+def explain_omission_or_needless_reboot(task: StageTask, snapshot: Snapshot, progress: RunbookProgress) -> str | None:
+    """Why the stage is left out, also if it is a reboot that is known to be needless; None if it is not."""
+    if reason := explain_omission(task, snapshot, progress):
+        return reason
+    return explain_needless_reboot(snapshot, task, progress) if task.stage.reboot else None
+
+
 def will_be_omitted(task: StageTask, snapshot: Snapshot, progress: RunbookProgress) -> bool:
     """Whether it is certain that the stage is left out, without a question to its hosts."""
     stage = task.stage
-    if explain_omission(task, snapshot, progress):
+    if explain_omission_or_needless_reboot(task, snapshot, progress):
         return True
-    if stage.reboot:
-        return bool(explain_needless_reboot(snapshot, task, progress))
     return bool(stage.download) and not task.fill_placeholders(stage.download).strip()

@@ -57,7 +57,7 @@ from console.change.runbook.error import (
 )
 from console.change.runbook.failed_trial import TrialRepair
 from console.change.runbook.machine_log import RESTORED_NOTE
-from console.change.runbook.omission import explain_omission
+from console.change.runbook.omission import explain_omission, explain_omission_or_needless_reboot
 from console.change.runbook.operator import (
     CONTINUE_CHOICE,
     DEFAULT_CHOICES,
@@ -75,7 +75,6 @@ from console.change.runbook.patch_proof import PatchObserver
 from console.change.runbook.progress import encode_reversal, read_change_records
 from console.change.runbook.read_ahead import ReadAhead
 from console.change.runbook.reboots import (
-    explain_needless_reboot,
     explain_reboot,
     find_reboot_refusal,
     list_nodes_to_reboot,
@@ -157,7 +156,8 @@ class StageRunner:
         reached = await self._add_target_facts(reached, task, snapshot)
         await self._context.record(replace(reached, process_ids=await read_process_ids(self._session, task)))
         omission = None if has_begun else await self._read_omission(task, snapshot)
-        is_omitted = bool(omission or (task.stage.download and not await read_download_hosts(self._context, task)))
+        download_hosts = {} if omission else await read_download_hosts(self._context, task)
+        is_omitted = bool(omission or (task.stage.download and not download_hosts))
         yield RunbookEvent(
             kind="stage", task=task, message=task.fill_placeholders(task.stage.says), is_omitted=is_omitted
         )
@@ -179,7 +179,7 @@ class StageRunner:
                 yield RunbookEvent(kind="check", task=task, message=note)
             task = convert_to_manual_task(task, snapshot, progress)
             await self._patches.list_packages(task)
-        async for event in self._do_observed_work(task, undo_id):
+        async for event in self._do_observed_work(task, undo_id, download_hosts):
             yield event
 
     async def _add_target_facts(
@@ -198,9 +198,13 @@ class StageRunner:
             reached = replace(reached, is_start_known=start is not None)
         return replace(reached, boot_id=boot_id, versions=versions or None, failing_tests=failing_tests or None)
 
-    async def _do_observed_work(self, task: StageTask, undo_id: str) -> AsyncIterator[RunbookEvent]:
+    async def _do_observed_work(
+        self, task: StageTask, undo_id: str, download_hosts: dict[str, str]
+    ) -> AsyncIterator[RunbookEvent]:
         """Run a stage that is needed. One that fails or is skipped may have changed packages, too."""
-        download = Download(self._context, task, lambda: self.cancelled) if task.stage.download else None
+        download = (
+            Download(self._context, task, download_hosts, lambda: self.cancelled) if task.stage.download else None
+        )
         try:
             async for event in download.execute() if download else self._do_work(task, undo_id):
                 if event.kind == "skipped":
@@ -371,13 +375,9 @@ class StageRunner:
 
     async def _read_omission(self, task: StageTask, snapshot: Snapshot) -> str | None:
         """Return why the stage is left out; None if it is not. A host may be asked whether it needs its reboot."""
-        if reason := explain_omission(task, snapshot, self._progress):
+        if reason := explain_omission_or_needless_reboot(task, snapshot, self._progress):
             return reason
-        if not task.stage.reboot:
-            return None
-        if reason := explain_needless_reboot(snapshot, task, self._progress):
-            return reason
-        if question := make_reboot_question(snapshot, task):
+        if task.stage.reboot and (question := make_reboot_question(snapshot, task)):
             result = (await self._context.read_cluster(question)).get_inspection(question).answer
             if result and result.is_passed:
                 return result.detail
