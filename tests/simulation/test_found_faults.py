@@ -1317,3 +1317,29 @@ def test_a_restart_that_has_become_worse_than_confirmed_names_the_failing_server
     story, _ = play_late_fault_beside_balancers(23)
     assert "app1 fails its clients, and no other server is in service" in story
     assert "`watchkeeper run ready app2` returns it" in story
+
+
+def test_a_runbook_counts_the_refusals_of_a_server_that_it_stops_seconds_after_their_beginning() -> None:
+    site = Site(server_count=2, members="arbiter", shares_machines=True, has_ordinary_refusals=True, has_probe=False)
+    timeline = play(Scenario(site, [Fault("refusals", "app1", after_steps=18), FollowRunbook("rolling-patch")]))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    assert story.index("fault: app1 refuses") < story.index("run stop app1") < story.index("Stop app1: done")
+
+
+def test_no_healthy_server_is_drained_while_the_refusals_of_another_one_are_undecided() -> None:
+    site = Site(has_ordinary_refusals=True, has_probe=False)
+    timeline = play(Scenario(site, [Wait(20), Fault("refusals", "app1"), Wait(3), Act("drain", "app2")]))
+    assert timeline.violation is None
+    assert "refused: this plan was safe" in timeline.story[-1]
+    assert timeline.world.has_clients(timeline.world.nodes["app2"])
+
+
+@pytest.mark.parametrize("wait_s", [6, 150])
+def test_refusals_on_a_quiet_site_are_found_although_an_outage_has_interrupted_them(wait_s: int) -> None:
+    site = Site(server_count=2, checks_database=True, requests_per_s=0.5, has_ordinary_refusals=True, has_probe=False)
+    faults = [Wait(30), Fault("refusals", "app2"), Wait(12), Fault("crash", "db1"), Wait(wait_s)]
+    timeline = play(Scenario(site, [Act("maint", "app1"), *faults, FollowCard(step_count=2)]))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    assert "Make app1 ready: done" in story

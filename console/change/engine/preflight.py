@@ -10,6 +10,9 @@ the plan is made again. The run is refused if
 5. the fresh plan differs from the confirmed one. Details may differ if both were made from the same state, and the
    confirmation names no hash.
 
+Before that, a plan that takes something out of service waits until unusual refusals are decided. If they are a fault,
+the plan must know that, and the requests that have failed until then are not its result.
+
 Example: Ann reads the plan of `restart db2`, a secondary, and db2 is elected before she confirms it. The fresh plan
 begins with a step-down that she has not seen, so the run is refused and nothing is sent.
 """
@@ -27,6 +30,7 @@ from console.change.engine.holds import refresh_maintenance_holds
 from console.change.engine.lease import describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
+from console.change.engine.service_guard import MAX_REFUSAL_WAIT_S
 from console.change.journal import RunState
 from console.change.planning.data_wait import MAX_WAIT_S, depends_on_age, is_refused_by_missing_answers
 from console.change.planning.host_checks import list_questions
@@ -35,7 +39,8 @@ from console.change.planning.large_sites import compute_for_site
 from console.change.planning.registry import find_action
 from console.change.values.events import EventKind
 from console.change.values.plan import Plan, describe_blocking_checks
-from console.cluster.snapshot import Snapshot
+from console.cluster.availability.requests import has_undecided_refusals
+from console.cluster.snapshot import Admin, Snapshot
 
 RECOVERY_HINT = "`watchkeeper journal resume {0}` resumes it, `undo {0}` rolls it back, `close {0}` marks it as done"
 
@@ -45,6 +50,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
     plan = run.plan
     if other := find_blocking_run(cluster.journal.list_unfinished_runs(), plan):
         raise RunRefused(f"{other.summary}; {RECOVERY_HINT.format(other.run_id)}")
+    await _wait_until_refusals_are_decided(run, cluster)
     snapshot = await read_for_plan(plan, cluster, refresh_maintenance_holds(cluster, lock))
     snapshot, fresh = await _plan_on_fresh_data(plan, snapshot, cluster)
     # The judgement makes a second plan, in which a lag that may be gone at the next read does not count.
@@ -67,6 +73,21 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
     run.plan = replace(fresh, new_node=plan.new_node)
     await report_new_warnings(run)
     return snapshot
+
+
+async def _wait_until_refusals_are_decided(run: Run, cluster: LiveCluster) -> None:
+    """Wait while 4xx answers or redirects may be a fault, if the plan takes a node out of service and is no repair."""
+
+    def is_decided() -> bool:
+        snapshot = cluster.poller.observe()
+        return bool(run.stopped_by) or snapshot.availability.is_failing or not has_undecided_refusals(snapshot)
+
+    ops = [step.op for step in run.plan.steps]
+    takes_node_out = any(op.interrupts_service or op.new_admin_state in (Admin.DRAIN, Admin.MAINT) for op in ops)
+    if not takes_node_out or run.confirmation.is_repair or is_decided():
+        return
+    await run.emit(EventKind.STEP_STARTED, None, "unusually many requests are refused; waiting to see if that lasts")
+    await wait_until(is_decided, MAX_REFUSAL_WAIT_S)
 
 
 async def read_for_plan(plan: Plan, cluster: LiveCluster, *other_reads: Coroutine[Any, Any, None]) -> Snapshot:

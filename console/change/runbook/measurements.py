@@ -1,7 +1,7 @@
 """Measures the effect of a runbook on clients: failed requests, and time without a Primary."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import pairwise, starmap
+from itertools import groupby, pairwise, starmap
 from typing import Any
 
 import msgspec
@@ -81,7 +81,15 @@ def list_cluster_states(own_records: Iterable[Record]) -> Iterator[ClusterState]
 
 def count_requests(states: Iterable[ClusterState | None]) -> ClientImpact:
     """The requests and probes over successive states."""
-    return add_requests(list(starmap(_compare_states, pairwise(states))))
+    impacts: list[ClientImpact] = []
+    for is_continuous, group in groupby(pairwise(states), lambda pair: _have_same_totals(*pair)):
+        pairs = list(group)
+        parts = list(starmap(_compare_states, pairs))
+        if is_continuous:  # the refusals of one part can become failures in the next
+            whole = _compare_states(pairs[0][0], pairs[-1][1])
+            parts = [replace(add_requests(parts), requests=whole.requests)]
+        impacts += parts
+    return add_requests(impacts)
 
 
 def add_requests(impacts: Sequence[ClientImpact]) -> ClientImpact:
@@ -106,8 +114,13 @@ def _describe_counts(states: Iterable[ClusterState | None]) -> str:
     return "; ".join(filter(None, (figures, f"{total.delayed} waited" if total.delayed else "", missing)))
 
 
+def _have_same_totals(before: ClusterState | None, after: ClusterState | None) -> bool:
+    """Whether both states have the totals of the same console, so that these can be compared."""
+    return bool(before and after and before.totals and after.totals and not after.is_after_resume)
+
+
 def _compare_states(before: ClusterState | None, after: ClusterState | None) -> ClientImpact:
-    if before and after and before.totals and after.totals and not after.is_after_resume:
+    if before and after and _have_same_totals(before, after):
         return compare_readings(before, after)
     parts = list(subtract_counters(before, after))
     counts = [part for part in parts if isinstance(part, Traffic)]

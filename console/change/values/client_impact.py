@@ -201,7 +201,7 @@ def compare_readings(before: ServiceReading, after: ServiceReading) -> ClientImp
     """What clients got between two readings of the same console."""
     notes = {*before.missing_data_notes, *after.missing_data_notes, *_describe_moves(before, after)}
     return ClientImpact(
-        requests=after.totals - before.totals if before.totals and after.totals else None,
+        requests=after.totals.count_since(before.totals) if before.totals and after.totals else None,
         missing_data_notes=tuple(sorted(notes)),
         election=find_primary_change(before, after),
         probes=Traffic(

@@ -139,6 +139,11 @@ class TrafficMeter:
         return replace(latest, succeeded=latest.succeeded - max(0, surplus))
 
     @property
+    def whole_past(self) -> Traffic:
+        """The outcomes of all periods of the past. With little traffic, one period has too few for a comparison."""
+        return join_periods(self._periods) if self._periods else self.lifetime
+
+    @property
     def slowest_past_ms(self) -> float:
         """The highest mean response time of a period: long polls end only now and then."""
         return max(period.response_ms or 0.0 for period in self._periods or (self.lifetime,))

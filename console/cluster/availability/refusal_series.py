@@ -73,13 +73,14 @@ class RefusalSeries:
         """The evidence for a fault so far. The series has ended if this is 0 after a reading."""
         self.is_fault = False
         self._first_s = at_s
-        self._latest_s = at_s
+        self.latest_s = at_s
+        """The time of the latest reading with a refusal."""
         self._failed_count = 0
 
     @property
     def duration_s(self) -> float:
         """The time from the first to the latest reading with a refusal."""
-        return self._latest_s - self._first_s
+        return self.latest_s - self._first_s
 
     def add(self, answers: Answers, usual_share: float, at_s: float) -> None:
         """Add the answers of one reading, and update the evidence.
@@ -89,7 +90,7 @@ class RefusalSeries:
         self.usual_share = min(self.usual_share, usual_share)
         self.answers = self.answers.add(answers)
         if answers.refused:
-            self._latest_s = at_s
+            self.latest_s = at_s
         usual = min(MAX_USUAL_SHARE, max(MIN_USUAL_SHARE, self.usual_share))
         faulty = self._choose_faulty_share(usual)
         change = answers.refused * log(faulty / usual) + answers.served * log((1 - faulty) / (1 - usual))

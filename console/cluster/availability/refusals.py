@@ -13,6 +13,8 @@ Invariant: they have failed if the server's peers, or the site before, get far f
    so is that of a probe which was served before, they need no comparison with the past, which may be an outage.
 5. The refusals of a fault have failed from the first of the series on. The fault ends only when the server serves
    again, or when it returns to service and is judged anew.
+6. A server that leaves service can no longer show whether its refusals last. If only the time of rule 2 was
+   missing at its last reading in service, rule 3 decides at once: taking it out must not hide what its clients got.
 
 Example: after a deployment, app2 answers 5 requests with 403, while the others serve 10. These 5 have failed, and so
 has each later one. If all three answer a client with 401 for two seconds, nothing has failed.
@@ -89,6 +91,8 @@ class _Suspect:
         self.series: dict[bool, RefusalSeries] = {}
         """Its running series, by their `is_partial`. During a fault there is only one."""
         self.returned_s = -inf
+        self.outlier: RefusalSeries | None = None
+        """The series that has lacked only the time for a fault, if the server was in service at the latest reading."""
         self.doubt: Measure | None = None
         """The comparison that will show a fault if the series lasts."""
 
@@ -104,6 +108,10 @@ class _Suspect:
         """
         series = self.series.get(False)
         return self.fault is not None or (series is not None and 2 * series.evidence >= COMPLETE_EVIDENCE)
+
+    def is_still_refusing(self, now_s: float) -> bool:
+        """Whether it is likely faulty, and has refused a request lately. Sticky clients reach a drained server."""
+        return self.is_likely_faulty and any(now_s - each.latest_s <= RATE_WINDOW_S for each in self.series.values())
 
     def is_new_in(self, series: RefusalSeries) -> bool:
         """Whether the series has begun soon after the server's return."""
@@ -167,6 +175,7 @@ class RefusalJudge:
         self.new_fault_age_s = 0.0
         self._is_probe_refused = self._select(failed_probes).refused > 0
         for suspect_name, suspect in self._suspects.items():
+            self._judge_departure(suspect_name, suspect)
             self._judge(suspect_name, suspect, are_clients_served=are_clients_served)
         faults = {name: suspect.fault for name, suspect in self._suspects.items()}
         return {name: fault.take_new_failures() for name, fault in faults.items() if fault}
@@ -190,7 +199,8 @@ class RefusalJudge:
             suspect.series.clear()
             suspect.returned_s = at_s
         if answers.refused and not suspect.fault and len(suspect.series) < 2:
-            start = SeriesStart(self._read_s, self._totals, (backend.past, backend.recent), reading.meter.past)
+            backend_pasts = (backend.recent, backend.past, backend.whole_past)
+            start = SeriesStart(self._read_s, self._totals, backend_pasts, reading.meter.past)
             for is_partial in (False, True):
                 suspect.series.setdefault(is_partial, RefusalSeries(start, usual_share, at_s, is_partial=is_partial))
         if not suspect.fault and False not in suspect.series:
@@ -210,11 +220,20 @@ class RefusalJudge:
             burst_s = min(MAX_BURST_S, series.duration_s)
             self._longest_burst_s[suspect.doubt] = max(self._longest_burst_s[suspect.doubt], burst_s)
 
+    def _judge_departure(self, name: str, suspect: _Suspect) -> None:
+        """Make the series of an outlier a fault if the server has just left service (rule 6)."""
+        series = suspect.outlier
+        suspect.outlier = None
+        is_still_running = series is suspect.series.get(False)
+        if series and is_still_running and not (suspect.fault or self._entries[name].serving):
+            self._begin_fault(suspect, series)
+
     def _judge(self, name: str, suspect: _Suspect, *, are_clients_served: bool) -> None:
         """Set the doubt about one server, or make its series a fault (rules 3 and 4)."""
         earlier_doubt = suspect.doubt
         suspect.doubt = None
-        if suspect.fault or not (self._entries[name].serving or suspect.is_likely_faulty):
+        is_serving = self._entries[name].serving
+        if suspect.fault or not (is_serving or suspect.is_still_refusing(self._read_s)):
             return
         for series in sorted(suspect.series.values(), key=attrgetter("is_partial")):
             if series.is_fault or not _is_worth_judging(suspect, series):
@@ -222,16 +241,19 @@ class RefusalJudge:
             is_complete = series.evidence >= COMPLETE_EVIDENCE
             if difference := self._compare_with_peers(name, suspect, series):
                 needed_s = self._choose_duration_s(series, Measure.PEERS)
-                if is_complete and difference >= MIN_PEER_EVIDENCE and series.duration_s >= needed_s:
+                is_outlier = is_complete and difference >= MIN_PEER_EVIDENCE
+                if is_outlier and series.duration_s >= needed_s:
                     self._begin_fault(suspect, series)
                     return
+                if is_outlier and is_serving and not series.is_partial:
+                    suspect.outlier = series
                 has_lasted = self._read_s - series.start.at_s >= DOUBT_DURATION_SHARE * needed_s
                 is_notable = 3 * difference >= MIN_PEER_EVIDENCE and has_lasted
                 if is_notable or (suspect.is_new_in(series) and not series.answers.served):
                     suspect.doubt = Measure.PEERS
             elif not series.is_partial:
                 self._compare_with_past(suspect, series, are_clients_served=are_clients_served)
-        if False in suspect.series and self._entries[name].serving:  # a doubt ends with its series, and not by chance
+        if False in suspect.series and is_serving:  # a doubt ends with its series, and not by chance
             suspect.doubt = suspect.doubt or earlier_doubt
 
     def _compare_with_peers(self, name: str, suspect: _Suspect, series: RefusalSeries) -> float:

@@ -167,6 +167,15 @@ class Traffic(Immutable, kw_only=True):
         counts: dict[str, Any] = {name: max(0, value) for name, value in zip(SUMMED_FIELDS, differences, strict=True)}
         return Traffic(**counts)
 
+    def count_since(self, earlier: Traffic) -> Traffic:
+        """The outcomes of the requests since an earlier total.
+
+        Refusals become failures seconds after their answers. Those that the earlier total already had are not new.
+        """
+        refusals = max(0, earlier.refused - self.refused)
+        redirects = max(0, earlier.redirected - self.redirected)
+        return self - earlier.fail_refusals(refusals, redirects)
+
     def describe(self, *, has_uncounted_failures: bool = False) -> str:
         """What clients got: `3 of 206 requests failed, 114 waited up to 11.7 s`."""
         total = pluralize(self.answered, "request")

@@ -6,6 +6,7 @@ from itertools import cycle
 
 import pytest
 
+from console.cluster.snapshot import Traffic
 from tests.cluster.availability.site import QUICK, Site, summarize
 
 pytestmark = pytest.mark.thorough
@@ -229,3 +230,9 @@ def test_unusual_traffic_is_no_fault(make_site: Callable[..., Site], users_per_s
     disturb(site)
     alarms = [(snapshot.at, snapshot.findings[0].message) for snapshot in site.run(300) if summarize(snapshot)[2]]
     assert alarms == []
+
+
+def test_refusals_that_become_failures_later_belong_to_the_period_of_their_answers() -> None:
+    earlier = Traffic(succeeded=100, refused=60)
+    later = (earlier + Traffic(succeeded=20, refused=10)).fail_refusals(70, 0)
+    assert later.count_since(earlier) == Traffic(succeeded=10, failed=10, failed_refusals=10)

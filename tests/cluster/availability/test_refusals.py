@@ -5,6 +5,7 @@ from functools import partial
 
 import pytest
 
+from console.cluster.availability.requests import has_undecided_refusals
 from console.cluster.availability.returned_server import ReturnedServer, Trial
 from console.cluster.snapshot import Snapshot
 from console.presentation.card import describe_clients
@@ -167,3 +168,15 @@ def test_a_returned_server_that_refuses_never_passes_its_trial(users_per_s: int,
     assert set(trials[16 if has_bursts else 7 :]) == {Trial.FAILED}
     assert server.describe_failure(snapshots[-1]).startswith("app2 refuses requests: ")
     assert_counted(site, snapshots[-1], 403)
+
+
+def test_the_refusals_of_a_server_count_if_it_leaves_before_they_have_lasted_longer_than_a_burst() -> None:
+    site = start(30)
+    site.repeat(0.13, partial(site.send, healthy_answer=(404, 0.002)))
+    site.run(120, interval_s=2)
+    refuse(site, 403, "app2")
+    assert site.run(5)[-1].availability.requests.totals.failed == 0
+    site.drained = {"app2"}
+    snapshot = site.run(15)[-1]
+    assert_counted(site, snapshot, 403)
+    assert not has_undecided_refusals(snapshot)

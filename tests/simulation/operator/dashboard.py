@@ -4,6 +4,7 @@ import asyncio
 import re
 
 from console.base.system.waiting import wait_until
+from console.cluster.availability.requests import has_undecided_refusals
 from console.cluster.findings.finding import NextStep
 from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes, present_card
@@ -27,6 +28,8 @@ from tests.simulation.operator.runbooks import RunbookOperator
 
 SEARCH_S = 12.0
 """The manual says that the card may look for a new cause for this long."""
+REFUSAL_DECISION_S = 30.0
+"""The manual says that the console may need this long to decide whether refusals are failures."""
 
 
 async def follow_card(desk: Desk, step_count: int) -> None:
@@ -36,6 +39,7 @@ async def follow_card(desk: Desk, step_count: int) -> None:
         while (left_s := timeline.changed_s + NOTICE_S - timeline.world.now_s) > 0:
             await asyncio.sleep(left_s)
         await wait_until(lambda: not _is_searching(desk), SEARCH_S, interval_s=1.0)
+        await wait_until(lambda: not has_undecided_refusals(desk.session.snapshot), REFUSAL_DECISION_S, interval_s=1.0)
         changed_s = timeline.changed_s
         step = _judge_dashboard(desk)
         if timeline.violation:
