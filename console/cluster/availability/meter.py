@@ -139,9 +139,14 @@ class TrafficMeter:
         return replace(latest, succeeded=latest.succeeded - max(0, surplus))
 
     @property
-    def whole_past(self) -> Traffic:
-        """The outcomes of all periods of the past. With little traffic, one period has too few for a comparison."""
-        return join_periods(self._periods) if self._periods else self.lifetime
+    def longer_past(self) -> Traffic:
+        """The newest periods of the past that have MIN_REQUESTS_PER_WINDOW. With little traffic, one has too few.
+
+        It does not reach back beyond a period without requests, because those visitors may have left.
+        """
+        newest_first = list(takewhile(lambda period: period.attempts, reversed(self._periods)))
+        counts = list(accumulate(period.attempts for period in newest_first))
+        return join_periods(newest_first[: bisect_left(counts, MIN_REQUESTS_PER_WINDOW) + 1])
 
     @property
     def slowest_past_ms(self) -> float:

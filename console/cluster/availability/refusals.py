@@ -199,7 +199,7 @@ class RefusalJudge:
             suspect.series.clear()
             suspect.returned_s = at_s
         if answers.refused and not suspect.fault and len(suspect.series) < 2:
-            backend_pasts = (backend.recent, backend.past, backend.whole_past)
+            backend_pasts = (backend.recent, backend.past, backend.longer_past)
             start = SeriesStart(self._read_s, self._totals, backend_pasts, reading.meter.past)
             for is_partial in (False, True):
                 suspect.series.setdefault(is_partial, RefusalSeries(start, usual_share, at_s, is_partial=is_partial))
