@@ -65,6 +65,8 @@ from .tunnel import detect_member_tunnel_failure, get_tunnel, get_tunnel_failure
 
 BACKOFF_FACTOR = 2.0
 """While nothing changes, the status is read this many times less often; it stays younger than FRESH_S."""
+MIN_HEARTBEAT_INTERVAL_S = 0.5
+"""The driver tries no connection more often than this, so no read can have a newer answer."""
 
 
 class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
@@ -90,6 +92,9 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         self.interruption_count = 0
         """How often it has answered again after a lost connection, as after a restart."""
         self._has_lost_connection = False
+        self._hello_reads: set[asyncio.Task[Document]] = set()
+        self._found_down_s = -inf
+        """When the latest heartbeat found the member down, if it did."""
         self._lacked_data = False
         self._publish = publish
         self._tunnel = get_tunnel(options)
@@ -277,6 +282,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         if self._has_lost_connection:
             self.interruption_count += 1
         self._has_lost_connection = False
+        self._found_down_s = -inf
         self._record_missing_data()
         self._closing_since_s = None
         if not before and self._first_read and not self._closing:  # beside the login, which takes as long
@@ -296,6 +302,10 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         closed = self._unreachable[1].code is ReasonCode.CONNECTION_CLOSED
         self._closing_since_s = (self._closing_since_s or time.monotonic()) if closed else None
         self._publish(self.view)
+        if self._unreachable[0] is Health.DOWN:
+            self._found_down_s = time.monotonic()
+            for read in self._hello_reads:
+                read.cancel()
 
     async def poll(self) -> None:
         """Read the status at an interval, and after each pushed change, until `stop`."""
@@ -440,7 +450,7 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
             async with detect_member_tunnel_failure(self._tunnel, self.address), self._take_turn(self._turns):
                 deadline_s = time.monotonic() + 2 * self._timeout_s  # for all calls together; each also has its own
                 if hello is None:
-                    hello = await self._calls.run_shielded(self._read_hello(), 2 * self._timeout_s)
+                    hello = await self._wait_for_hello()
                     self._unreachable = None
                 elif (ping_ms := get_ping_ms(self._main)) is not None:
                     self._ping_ms = ping_ms
@@ -462,6 +472,21 @@ class MemberWatcher(MemberReader, monitoring.ServerHeartbeatListener):
         except (BSONError, *MALFORMED) as error:
             self._status_error = Reason(f"unexpected answer: {type(error).__name__}: {error}")
         return hello
+
+    async def _wait_for_hello(self) -> Document:
+        """Read hello. Raises one of DRIVER_ERRORS.
+
+        A heartbeat that finds the member down is the answer. The driver would wait for its whole time limit, and
+        each reading of the cluster would take that long while a member is stopped.
+        """
+        read = self._calls.start_shared(self._read_hello())  # this also asks the driver for its next heartbeat
+        self._hello_reads.add(read)
+        read.add_done_callback(self._hello_reads.discard)
+        if time.monotonic() - self._found_down_s >= MIN_HEARTBEAT_INTERVAL_S:
+            await asyncio.wait([read], timeout=2 * self._timeout_s)
+        if read.cancelled() or not read.done():
+            raise TimeoutError
+        return read.result()
 
     async def requires_login(self) -> bool | None:
         """Whether changes need a login; None if the member has not answered that question, and never has before."""

@@ -45,3 +45,13 @@ async def test_a_stop_during_the_first_read_ends_the_watch_without_another_wait(
         await asyncio.wait_for(polling, 60)
     finally:
         await watch.close()
+
+
+async def test_the_read_of_a_stopped_member_does_not_wait_for_the_time_limit(unused_port: int) -> None:
+    watch = MemberWatcher(f"127.0.0.1:{unused_port}", {}, Login(), 3600, lambda view: None, lambda: True)
+    try:
+        for _ in range(2):
+            view = await asyncio.wait_for(watch.refresh(), 600)
+            assert (view.itself.health, view.itself.reason) == (Health.DOWN, "connection refused")
+    finally:
+        await watch.close()
