@@ -351,12 +351,6 @@ def test_an_answer_that_is_no_state_is_said_to_be_none(answer: str) -> None:
         parse_server_states(answer)
 
 
-def test_the_commands_are_exact() -> None:
-    haproxy = HAProxy(HAProxy.Settings(socket="unix:///s"), Context(name="lb1"))
-    assert haproxy.admin_command("app", "app2", Admin.DRAIN) == "set server app/app2 state drain"
-    assert haproxy.end_sessions_command("app", "app2") == "shutdown sessions server app/app2"
-
-
 @pytest.mark.parametrize("name", ["", "a b", "a;shutdown", "a\nshow", "a\n", "a/b", "#1 ", "é"])
 def test_a_name_that_could_carry_a_command_is_refused(name: str) -> None:
     haproxy = HAProxy(HAProxy.Settings(socket="unix:///s"), Context(name="lb1"))

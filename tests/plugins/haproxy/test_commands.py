@@ -6,7 +6,7 @@ import pytest
 
 from console.cluster.snapshot import Admin
 from console.ports.plugins import Context
-from console.ports.protocols import Refused
+from console.ports.protocols import AddsServers, Refused, SetsWeight
 from plugins.haproxy import HAProxy
 from tests.memory import MemoryBalancer
 
@@ -27,6 +27,8 @@ def test_the_commands_are_told_as_they_are_sent(balancer: Any) -> None:
 
 
 def test_the_commands_of_joining_and_leaving_are_told_as_they_are_sent(balancer: Any) -> None:
+    assert isinstance(balancer, AddsServers)
+    assert isinstance(balancer, SetsWeight)
     told = balancer.add_server_command("app", "app4", address="10.0.0.4:80", weight=10, options="check inter 1s")
     assert told == "add server app/app4 10.0.0.4:80 check inter 1s weight 10"
     assert balancer.enable_check_command("app", "app4") == "enable health app/app4"

@@ -4,7 +4,7 @@ import pytest
 
 from console.cluster.snapshot import Backend
 from console.ports.plugins import Context
-from console.ports.protocols import AddsServers, Refused, SetsWeight
+from console.ports.protocols import Refused
 from plugins.haproxy import HAProxy
 from plugins.haproxy.answers import StatsRow, parse_server_states, parse_stat
 from plugins.haproxy.config import parse_config
@@ -53,12 +53,8 @@ def haproxy() -> HAProxy:
 
 
 def test_a_new_server_is_given_what_the_others_have_because_default_server_does_not_hold_for_it() -> None:
+    """Not `id`, `weight`, `backup`, `init-addr` or `disabled`: they belong to one server, or to the configuration."""
     assert web().options_of("app4") == "inter 1s check fall 2 maxconn 50 cookie app4"
-
-
-def test_what_is_one_servers_own_or_only_for_the_configuration_is_not_taken_over() -> None:
-    for word in ("id", "weight", "backup", "init-addr", "disabled"):
-        assert word not in web().options.split()
 
 
 def test_the_line_for_the_configuration_leaves_the_defaults_to_it() -> None:
@@ -228,17 +224,6 @@ def test_a_template_of_anything_is_bounded(numbers: str) -> None:
 
 def test_a_weight_that_is_no_number_is_not_told() -> None:
     assert parse_config("backend app\n server a 10.0.0.1:80 weight $W")["app"].get_configured_weight("a") is None
-
-
-def test_it_can_add_servers_and_set_weights_in_exact_words() -> None:
-    port = haproxy()
-    assert isinstance(port, AddsServers)
-    assert isinstance(port, SetsWeight)
-    added = port.add_server_command("app", "app4", address="10.0.0.4:80", weight=10, options="check inter 1s")
-    assert added == "add server app/app4 10.0.0.4:80 check inter 1s weight 10"
-    assert port.enable_check_command("app", "app4") == "enable health app/app4"
-    assert port.delete_server_command("app", "app4") == "del server app/app4"
-    assert port.weight_command("app", "app4", 50) == "set server app/app4 weight 50"
 
 
 def test_two_versions_want_to_be_told_that_it_is_an_experiment() -> None:
