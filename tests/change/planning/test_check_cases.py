@@ -202,11 +202,6 @@ def test_a_neighbour_matters_only_if_it_serves_and_the_target_stops_serving() ->
     assert judge(make_plan(with_pools(mixed, "app3", admin=Admin.MAINT), "drain app1").checks, "other nodes") == "ok"
 
 
-def test_five_neighbours_are_all_named() -> None:
-    servers = tuple(replace(CALM.app_servers[0], name=f"app{number}") for number in range(6))
-    assert "other node" not in make_plan(replace(CALM, app_servers=servers), "drain app1").notes[-1]
-
-
 def test_a_reversal_is_temporary_like_its_change() -> None:
     weight, maint = make_plan(CALM, "set-weight app2 weight=5 persist=no"), make_plan(CALM, "maint app2 persist=no")
     assert dict(find_reversal(weight, CALM).parameters) == {"weight": 100, "persist": "no"}

@@ -382,6 +382,7 @@ def test_at_most_five_nodes_with_the_same_address_are_named(neighbours: int, sho
     servers = tuple(replace(CALM.app_servers[0], name=f"app{number}") for number in range(neighbours + 1))
     note = make_plan(replace(CALM, app_servers=servers), "drain app1").notes[-1]
     assert (note.count("(app, web)"), bool(re.search(r"\b2 other nodes", note))) == (5, shortened)
+    assert ("other node" in note) is shortened
 
 
 @pytest.mark.parametrize("sticky", [False, True])

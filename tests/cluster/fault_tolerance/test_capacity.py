@@ -8,10 +8,10 @@ from hypothesis import strategies as st
 
 from console.cluster.fault_tolerance.capacity import estimate_peak_load, sum_session_limits
 from console.cluster.fault_tolerance.impact import SafetyGrade
-from console.cluster.prediction import simulate_server_in_maint, simulate_server_ready
+from console.cluster.prediction import simulate_server_in_maint
 from console.cluster.snapshot import Admin, BackendLoad, Load, ServerLoad, Snapshot
 from tests.cluster.fault_tolerance.grades import assess_impact
-from tests.cluster.pictures import calm, draining, unknown, with_backend, with_pools
+from tests.cluster.pictures import calm, unknown, with_backend, with_pools
 
 BUSY = Load(
     window_s=600.0,
@@ -104,12 +104,6 @@ def test_no_load_is_predicted_for_a_loss_that_empties_a_backend() -> None:
     impact = assess_impact(before, simulate_server_in_maint(before, "app1"))
     assert impact.after_next_loss.servers_up == 0
     assert "one server would get 90; highest load" in impact.considerations[0]
-
-
-def test_a_server_made_ready_takes_its_share() -> None:
-    found = assess_impact(draining(), simulate_server_ready(draining(), "app2"))
-    assert found.before.peak_load.traffic_share == 0.5
-    assert found.after.peak_load.traffic_share == pytest.approx(1 / 3)
 
 
 def test_a_server_out_of_service_carries_nothing() -> None:

@@ -26,7 +26,6 @@ from tests.cluster.pictures import (
     with_members,
     with_pools,
     with_spare_server,
-    without_server,
 )
 from tests.cluster.pictures import with_server as server_with
 
@@ -57,7 +56,7 @@ def test_losing_the_last_server_stops_service() -> None:
     )
 
 
-@pytest.mark.parametrize("member", ["db1", "db2", "db3"])
+@pytest.mark.parametrize("member", ["db1", "db2"])
 def test_one_of_three_members_can_be_lost_and_no_other(member: str) -> None:
     found = assess_impact(calm(), simulate_member_down(calm(), member), "replica_set")
     assert (found.grade, found.summary) == (
@@ -68,9 +67,8 @@ def test_one_of_three_members_can_be_lost_and_no_other(member: str) -> None:
     assert not found.after_next_loss.has_primary
 
 
-@pytest.mark.parametrize("member", ["db2", "db3"])
-def test_losing_a_second_member_stops_writes(member: str) -> None:
-    found = assess_impact(primary_lost(), simulate_member_down(primary_lost(), member), "replica_set")
+def test_losing_a_second_member_stops_writes() -> None:
+    found = assess_impact(primary_lost(), simulate_member_down(primary_lost(), "db2"), "replica_set")
     assert (found.grade, found.summary) == (SafetyGrade.UNSAFE, "1 vote would be up and 2 are needed: writes stop")
 
 
@@ -104,6 +102,8 @@ def test_without_a_majority_the_primary_steps_down() -> None:
 def test_making_a_drained_server_ready_restores_the_capacity() -> None:
     found = assess_impact(draining("app2"), simulate_server_ready(draining("app2"), "app2"))
     assert (found.grade, found.before.servers_up, found.after.servers_up) == (SafetyGrade.SAFE, 2, 3)
+    assert found.before.peak_load.traffic_share == 0.5
+    assert found.after.peak_load.traffic_share == pytest.approx(1 / 3)
 
 
 def test_an_added_spare_server_is_counted() -> None:
@@ -112,15 +112,6 @@ def test_an_added_spare_server_is_counted() -> None:
     joined = simulate_server_added(before, replace(spare, entries=calm().app_servers[0].entries))
     assert ([s.name for s in joined.app_servers][-1], joined.spare_servers) == ("app4", ())
     assert (measure_fault_tolerance(joined).app_servers, measure_redundancy(joined).serving_weight_fraction) == (3, 1.0)
-
-
-def test_a_removed_server_is_not_part_of_the_capacity() -> None:
-    left = without_server(calm(), "app2")
-    assert (
-        measure_redundancy(left).servers_up,
-        measure_redundancy(left).non_backup_server_count,
-        measure_redundancy(left).serving_weight_fraction,
-    ) == (2, 2, 1.0)
 
 
 @pytest.mark.parametrize(("weight", "serving", "capacity"), [(0, 2, 1.0), (50, 3, 1.0), (100, 3, 1.0)])

@@ -16,7 +16,7 @@ from console.cluster.snapshot import AppServer, Member, MemberState, Snapshot, S
 from console.cluster.verdict.topology import list_failure_domains
 from tests.cluster.fault_tolerance.grades import assess_impact
 from tests.cluster.fault_tolerance.predictions import with_spare_in_service
-from tests.cluster.pictures import calm, empty, with_member, with_members, with_pools, without_server
+from tests.cluster.pictures import calm, empty, with_member, with_members, without_server
 
 
 def test_a_removed_member_no_longer_counts_for_the_majority() -> None:
@@ -71,13 +71,9 @@ def test_a_new_server_serves_in_every_backend_with_the_usual_weight() -> None:
 def test_a_removed_server_is_no_missing_capacity() -> None:
     removed, drained = without_server(calm(), "app3"), simulate_server_in_maint(calm(), "app3")
     assert (measure_redundancy(removed).servers_up, measure_redundancy(removed).serving_weight_fraction) == (2, 1.0)
+    assert measure_redundancy(removed).non_backup_server_count == 2
     assert measure_redundancy(drained).servers_up == 2
     assert measure_redundancy(drained).serving_weight_fraction == pytest.approx(2 / 3)
-
-
-def test_a_server_with_weight_0_does_not_serve() -> None:
-    assert measure_redundancy(with_pools(calm(), "app1", weight=0)).servers_up == 2
-    assert measure_redundancy(with_pools(calm(), "app1", weight=50)).servers_up == 3
 
 
 def test_a_member_with_priority_0_cannot_be_primary() -> None:
