@@ -161,5 +161,9 @@ async def roll_back(session: Session, run: RunbookRun, operator: Says) -> list[R
     return (await followed(resumed))[1]
 
 
+def is_asked_for_restore(operator: Says) -> bool:
+    return any("restore the application's database" in question for question in operator.asked)
+
+
 def list_ready_servers() -> list[str]:
     return [name for name in APP_SERVER_NAMES if world(CLUSTER).get_admin_states(name) != {api.Admin.MAINT}]

@@ -21,6 +21,7 @@ from tests.change.runbook.regular_work import (
     equip_plugins,
     find_edition,
     install,
+    is_asked_for_restore,
     list_ready_servers,
     open_site,
     roll_back,
@@ -164,10 +165,12 @@ async def test_a_rollback_returns_no_mix_of_versions(tmp_path: Path) -> None:
 
 
 async def test_no_restore_is_asked_for_after_clients_have_returned(tmp_path: Path) -> None:
+    operator = Says(do_manual_work)
     async with open_site(tmp_path) as session:
         run, _ = await run_until(session, "return to service (app2)")
-        events = await roll_back(session, run, Says(do_manual_work))
+        events = await roll_back(session, run, operator)
     assert "'last backup' cannot be rolled back: clients may have used its result" in told(events, "left out")
+    assert not is_asked_for_restore(operator)
     assert [find_edition(world(CLUSTER), name) for name in list_ready_servers()] == ["new"] * 3
 
 

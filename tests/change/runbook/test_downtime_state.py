@@ -22,6 +22,7 @@ from tests.change.runbook.regular_work import (
     do_manual_work,
     equip_plugins,
     find_edition,
+    is_asked_for_restore,
     list_ready_servers,
     open_site,
     roll_back,
@@ -60,10 +61,6 @@ def list_disabled_lines(shop: World) -> set[str]:
     return {server for (_, server), line in lines if "disabled" in line}
 
 
-def is_asked_for_restore(operator: Says) -> bool:
-    return any("restore the application's database" in question for question in operator.asked)
-
-
 async def finish_update_without_app3(session: Session) -> None:
     def skip_app3(task: StageTask) -> str | bool:
         return "later" if task.label == "return to service (app3)" else do_manual_work(task)
@@ -73,16 +70,16 @@ async def finish_update_without_app3(session: Session) -> None:
     assert (run.progress.outcome, list_ready_servers()) == ("incomplete", ["app1", "app2"]), events[-1].message
 
 
-@pytest.mark.parametrize("way", ["runbook", "ready", "socket", "socket and out again", "new server"])
+@pytest.mark.parametrize("way", ["ready", "socket", "socket and out again", "new server"])
 async def test_no_restore_is_offered_after_clients_have_reached_a_server(tmp_path: Path, shop: World, way: str) -> None:
     operator = Says(do_manual_work)
     async with open_site(tmp_path) as session:
-        run, _ = await run_until(session, f"return to service ({'app3' if way == 'runbook' else 'app1'})")
+        run, _ = await run_until(session, "return to service (app1)")
         if way == "ready":
             await return_by_hand(session, "app1", "app2")
         elif way == "new server":
             await finish(await start_as_person(session, "add-server", "app4"))
-        elif way != "runbook":
+        else:
             set_on_socket(shop, Admin.READY, "lb1")
             shop.add_requests("app2", 5, 0)
             await asyncio.sleep(1)

@@ -1,7 +1,6 @@
 """rolling-patch with a command, and one confirmation for a whole runbook."""
 
 import asyncio
-import re
 from pathlib import Path
 
 import pytest
@@ -61,6 +60,8 @@ async def test_three_machines_are_patched_and_rebooted_with_one_confirmation(
         run, moments = await followed(await confirm_once(session, operator, command=UPGRADE))
     assert (run.progress.outcome, operator.asked) == ("done", []), moments[-1].message
     assert hosts.log == [f"{node}: {work}" for node in ("app2", "app3", "app1") for work in (UPGRADE, "reboot")]
+    reasons = [moment.message for moment in moments if moment.kind == "check" and moment.task and moment.message]
+    assert reasons == ["a reboot is due: kernel 6.12.1 is installed, but 6.12.0 runs"] * 3
     assert list_leftovers() == set()
 
 
@@ -78,14 +79,6 @@ async def test_it_reboots_if_that_is_due_or_asked_for(
     assert (run.progress.outcome, "app3: reboot" in hosts.log) == ("done", is_rebooted)
     announced = {event.task.key for event in events if event.kind == "stage" and not event.is_omitted}
     assert not announced & {event.task.key for event in events if event.kind == "left out"}
-
-
-async def test_an_automatic_reboot_says_why(tmp_path: Path, hosts: SimulatedHosts) -> None:
-    hosts.work = install_kernel
-    async with open_site(tmp_path) as session:
-        _, moments = await followed(await confirm_once(session, Says(), command=UPGRADE, only="pw3"))
-    [reason] = (moment.message for moment in moments if moment.kind == "check" and moment.task and moment.message)
-    assert re.fullmatch(r"a reboot is due: kernel \S+ is installed, but \S+ runs", reason)
 
 
 async def test_a_patch_that_changes_the_series_stops_the_run(tmp_path: Path, hosts: SimulatedHosts) -> None:
