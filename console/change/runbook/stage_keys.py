@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from console.base.values.identity_cache import cache_by_identity
 from console.base.values.text import parse_digits
 from console.change.journal.stage_numbers import format_stage_number
 from console.change.runbook.format import Runbook
@@ -37,8 +38,12 @@ def list_stage_positions(runbook: Runbook) -> Iterator[StagePosition]:
 
 def find_stage_position(runbook: Runbook, key: str) -> StagePosition | None:
     """The stage with this key; None if there is none."""
-    wanted = format_stage_number(key)
-    return next((position for position in list_stage_positions(runbook) if position.number == wanted), None)
+    return _index_positions(runbook).get(format_stage_number(key))
+
+
+@cache_by_identity
+def _index_positions(runbook: Runbook) -> Mapping[str, StagePosition]:
+    return {position.number: position for position in list_stage_positions(runbook)}
 
 
 def format_stage_label(name: str, target: str) -> str:
