@@ -771,7 +771,7 @@ CASES = {
             Fault("dead machine", "app2"),
             FollowCard(),
         ],
-        "Now: resume, roll back or close the unfinished run on app1",
+        "Now: close the unfinished run, then ready app1",
     ),
     "broken TLS beside a stopped standby": (
         Site(),
@@ -1343,3 +1343,29 @@ def test_refusals_on_a_quiet_site_are_found_although_an_outage_has_interrupted_t
     story = "\n".join(timeline.story)
     assert timeline.violation is None, story
     assert "Make app1 ready: done" in story
+
+
+def play_after_removal_of_a_balancer(last_event: FollowCard | Recover) -> str:
+    """Return the story of a start that the loss of lb1 interrupts. The operator then removes lb1 from the cluster file."""
+    site = Site(
+        server_count=2, members="preferred", shares_machines=True, shares_service=True, preempts=False, requests_per_s=0
+    )
+    loss = [Fault("dead machine", "app1", after_steps=10), FollowRunbook("server-drill", {"server": "app2"})]
+    removal = [Fault("sudo", "lb1", duration_s=40), Wait(6), Fault("hang", "db1"), Wait(1), ActCarelessly()]
+    timeline = play(Scenario(site, [*loss, FollowCard(), *removal, last_event]))
+    story = "\n".join(timeline.story)
+    assert timeline.violation is None, story
+    return story.partition("config update lb1")[2]
+
+
+def test_the_card_returns_a_working_server_instead_of_resuming_a_run_for_a_removed_load_balancer() -> None:
+    story = play_after_removal_of_a_balancer(FollowCard())
+    assert "Now: close the unfinished run, then ready app2" in story
+    assert "Make app2 ready: done" in story
+
+
+@pytest.mark.parametrize("rolls_back", [False, True])
+def test_a_run_that_changes_a_removed_load_balancer_is_refused_with_a_way_on(rolls_back: bool) -> None:
+    story = play_after_removal_of_a_balancer(Recover(rolls_back=rolls_back))
+    assert "the run changes lb1, which the cluster file no longer has" in story
+    assert "watchkeeper journal close" in story

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
+from console.base.values.text import join_names
 from console.change.engine.reconcile import StepObservation, find_resume_step, find_rollback_blocker
 from console.change.journal import RunState
 from console.change.operations.pools.skipped_balancers import (
@@ -64,6 +65,8 @@ def _judge_resume(
         actual = observations[first - 1].evidence if len(observations) >= first else "it was never sent"
         fix = "resume its runbook, which asks before it starts the command again"
         return replace(plan, checks=(Check(name="the command", ok=False, actual=actual, expected="started", fix=fix),))
+    if removed := _check_balancers_exist(remaining, snapshot):
+        return replace(plan, checks=(removed,))
     judged = judge_operations(plan, plan.main_steps[first - 1 :], snapshot, planner)
     if first > len(plan.main_steps):
         return judged
@@ -81,6 +84,8 @@ def _judge_rollback(
     steps = tuple(list_rollback_steps(plan, len(observations)))
     judged = judge_operations(plan, steps, snapshot, planner, is_rollback=True)
     checks = judged.checks
+    if removed := _check_balancers_exist(steps, snapshot):
+        checks = (removed, *checks)
     started = plan.steps[: len(observations)]
     if reason := find_rollback_blocker(plan, observations) or predict_rollback_outage(snapshot, reversed(started)):
         fix = f"`watchkeeper journal resume {run_id}` completes the change, `close {run_id}` ends it here"
@@ -92,6 +97,22 @@ def _judge_rollback(
         checks=checks,
         steps=steps,
         new_node=None,
+    )
+
+
+def _check_balancers_exist(steps: Sequence[Step], snapshot: Snapshot) -> Check | None:
+    """Return a failed check if these steps change a load balancer that has left the cluster file since their plan."""
+    names = dict.fromkeys(name for step in steps for name in step.op.changed_balancers)
+    removed = [name for name in names if snapshot.find_balancer(name) is None]
+    if not removed:
+        return None
+    return Check(
+        name="the load balancers of the run",
+        ok=False,
+        actual=f"the cluster file no longer has {join_names(removed)}",
+        expected="in the cluster file",
+        fix="close this run with `watchkeeper journal close`, and plan what is left as a new change",
+        failure=f"the run changes {join_names(removed)}, which the cluster file no longer has",
     )
 
 

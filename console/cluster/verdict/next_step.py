@@ -77,7 +77,7 @@ def _suggest_ending_run(step: NextStep, finding: Finding, snapshot: Snapshot) ->
     label = f"{RECOVERY_STEP.label} on {step.target}"
     if step.repair and step.repair.instruction:
         label = f"{step.repair.instruction}, then {label}"
-    elif _is_recovery_impossible(step, finding, snapshot) or _would_resume_harm(step, snapshot):
+    elif _is_recovery_impossible(step, finding, snapshot) or _would_resume_harm(step, snapshot) or _is_enough(step):
         label = f"close the unfinished run, then {step.label}"
     return replace(RECOVERY_STEP, label=label, target=step.target)
 
@@ -87,6 +87,14 @@ def _is_recovery_impossible(step: NextStep, finding: Finding, snapshot: Snapshot
     if finding.code in UNREAD_BALANCER_CODES:
         return True
     return snapshot.find_member(step.target) is not None and snapshot.replica_set.primary is None
+
+
+def _is_enough(step: NextStep) -> bool:
+    """Whether the step ends an outage with a server that already works.
+
+    The step is planned for the site as it is now. The run has the load balancers of its time, and may miss the outage.
+    """
+    return step.action == "ready" and step.repair is not None and step.repair.is_remedy
 
 
 def _would_resume_harm(step: NextStep, snapshot: Snapshot) -> bool:
