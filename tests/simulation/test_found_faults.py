@@ -1346,7 +1346,7 @@ def test_refusals_on_a_quiet_site_are_found_although_an_outage_has_interrupted_t
 
 
 def play_after_removal_of_a_balancer(last_event: FollowCard | Recover) -> str:
-    """Return the story of a start that the loss of lb1 interrupts. The operator then removes lb1 from the cluster file."""
+    """Return the story of a start that the loss of lb1 interrupts. lb1 then leaves the cluster file."""
     site = Site(
         server_count=2, members="preferred", shares_machines=True, shares_service=True, preempts=False, requests_per_s=0
     )

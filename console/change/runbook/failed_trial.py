@@ -82,12 +82,13 @@ class TrialRepair:
         return outage
 
     async def take_failing_servers_out(self) -> AsyncIterator[RunbookEvent]:
-        """Take each server that has failed out of service (rule 2)."""
+        """Take each server that has failed out of service (rule 2). Others may have the same fault, and fail later."""
         async with self._lock:
-            for name, failure in list(self._trials.failures.items()):
-                if name not in self._result_by_server:
-                    async for event in self._take_out(name, failure):
+            while names := [name for name in self._trials.failures if name not in self._result_by_server]:
+                for name in names:
+                    async for event in self._take_out(name, self._trials.failures[name]):
                         yield event
+                await self._trials.wait_for_rare_errors()
 
     async def take_out_in_background(self) -> None:
         """Take failing servers out while the run waits for a person, who is told the result (rule 2)."""

@@ -6,8 +6,10 @@
 4. If it gets too few requests, it is "not measured", and the run goes on.
 5. The servers come from the journal. So a resumed run tries them all again, because hours may have passed.
 6. While majority writes wait for a stopped member, errors say nothing about a server. A wait would prolong them.
+7. Errors that are too few for one period are added up, and compared with the servers that the run has not changed.
 
-`cluster/availability/returned_server.py` says what the requests of a period show. failed_trial.py acts on a failure.
+In `cluster/availability`, returned_server.py says what the requests of a period show, and rare_errors.py has rule 7.
+failed_trial.py acts on a failure.
 
 Example: app1 has returned and served. During the drain of app2 it fails 9 of 30 requests, and then 6 of 6.
 """
@@ -22,6 +24,7 @@ from console.change.runbook.cluster_state import SERVING_STATE
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.error import StageError
 from console.change.runbook.operator import StageTask, find_task
+from console.cluster.availability.rare_errors import RareErrorDetector
 from console.cluster.availability.regression import ServiceOutcomes
 from console.cluster.availability.returned_server import FULL_TRIAL_REQUESTS, MIN_TRIAL_REQUESTS, ReturnedServer, Trial
 from console.cluster.replication.arbiters import is_stopped_beside_arbiter
@@ -49,6 +52,10 @@ class _Trial:
     has_served: bool = False
     is_suspect: bool = False
     """Whether it has failed its clients in the period before this one."""
+    rare_errors: RareErrorDetector = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.rare_errors = RareErrorDetector(self.period)
 
     def begin_period(self, snapshot: Snapshot, *, is_suspect: bool) -> None:
         self.period = ReturnedServer(name=self.period.name, before=snapshot)
@@ -113,9 +120,12 @@ class ServerTrials:
         for name, trial in self._trials.items():
             if name in self.failures or name in self._accepted_names:
                 continue
+            trial.rare_errors.add(snapshot, names, time.monotonic())
             failure = trial.period.describe_failure(snapshot)
             if failure and trial.is_suspect:
                 self.failures[name] = failure
+            elif rare_failure := trial.rare_errors.describe_failure():
+                self.failures[name] = rare_failure
             elif failure:
                 trial.begin_period(snapshot, is_suspect=True)
             elif trial.has_passed(snapshot):
@@ -153,6 +163,16 @@ class ServerTrials:
 
         if not is_decided():
             await wait_until(read_and_decide, MAX_DOUBT_WAIT_S, interval_s=READ_INTERVAL_S)
+
+    async def wait_for_rare_errors(self) -> None:
+        """Wait until each server with rare errors has failed or is cleared (rule 7)."""
+
+        def is_decided() -> bool:
+            self.judge()
+            open_trials = (trial for name, trial in self._trials.items() if name not in self.failures)
+            return not any(trial.rare_errors.is_undecided(time.monotonic()) for trial in open_trials)
+
+        await wait_until(is_decided, MAX_DOUBT_WAIT_S, interval_s=READ_INTERVAL_S)
 
     async def check_before(self, task: StageTask, is_cancelled: Callable[[], bool], *, is_accepted: bool) -> None:
         """Wait until the returned servers have served, before a stage that may take a node out (rule 1).
@@ -229,7 +249,7 @@ class ServerTrials:
         if server is None or server.name in self._accepted_names or trial.period.fails_without_peer(snapshot):
             return False
         rate_per_s = snapshot.load.requests_per_s
-        if trial.has_bad_signs(snapshot):
+        if trial.has_bad_signs(snapshot) or trial.rare_errors.is_undecided(time.monotonic()):
             return bool(rate_per_s)
         if trial.has_served or not any(e.serving and not e.backup and e.requests is not None for e in server.entries):
             return False

@@ -26,6 +26,9 @@ Every site has some 4xx answers, also if none was counted yet.
 """
 MAX_USUAL_SHARE = 0.95
 MIN_FAULTY_SHARE = 0.15
+SENSITIVE_USUAL_SHARE = 0.002
+SENSITIVE_FAULTY_SHARE = 0.05
+"""These replace the two lowest shares in a sensitive series: a release may refuse only writes, which are few."""
 REMAINING_SHARE = 0.1
 """The part of its requests that a server which refuses everybody may still serve, such as probes and static files."""
 
@@ -63,15 +66,20 @@ class SeriesStart(NamedTuple):
 class RefusalSeries:
     """The answers of one server since a refusal, for as long as they look more like a fault than like usual ones."""
 
-    def __init__(self, start: SeriesStart, usual_share: float, at_s: float, *, is_partial: bool) -> None:
+    def __init__(
+        self, start: SeriesStart, usual_share: float, at_s: float, *, is_partial: bool, is_sensitive: bool = False
+    ) -> None:
         self.start = start
         self.usual_share = usual_share
         self.is_partial = is_partial
         """Whether the series tests for a server that refuses some kinds of requests, instead of nearly all."""
+        self.is_sensitive = is_sensitive
+        """Whether it also tests for a few refusals among many successes."""
         self.answers = Answers()
         self.evidence = 0.0
         """The evidence for a fault so far. The series has ended if this is 0 after a reading."""
         self.is_fault = False
+        self.refusing_reading_count = 0
         self._first_s = at_s
         self.latest_s = at_s
         """The time of the latest reading with a refusal."""
@@ -90,8 +98,10 @@ class RefusalSeries:
         self.usual_share = min(self.usual_share, usual_share)
         self.answers = self.answers.add(answers)
         if answers.refused:
+            self.refusing_reading_count += 1
             self.latest_s = at_s
-        usual = min(MAX_USUAL_SHARE, max(MIN_USUAL_SHARE, self.usual_share))
+        lowest_usual = SENSITIVE_USUAL_SHARE if self.is_sensitive else MIN_USUAL_SHARE
+        usual = min(MAX_USUAL_SHARE, max(lowest_usual, self.usual_share))
         faulty = self._choose_faulty_share(usual)
         change = answers.refused * log(faulty / usual) + answers.served * log((1 - faulty) / (1 - usual))
         self.evidence = min(COMPLETE_EVIDENCE, max(0.0, self.evidence + change))
@@ -109,7 +119,8 @@ class RefusalSeries:
 
     def _choose_faulty_share(self, usual: float) -> float:
         nearly_all = 1 - REMAINING_SHARE * (1 - usual)
-        some = min(nearly_all, max(MIN_FAULTY_SHARE, OUTLIER_FACTOR * usual))
+        lowest_faulty = SENSITIVE_FAULTY_SHARE if self.is_sensitive else MIN_FAULTY_SHARE
+        some = min(nearly_all, max(lowest_faulty, OUTLIER_FACTOR * usual))
         if self.is_fault:
             return min(nearly_all, max(some, self.answers.share))
         return some if self.is_partial else nearly_all

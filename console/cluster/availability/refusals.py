@@ -15,6 +15,8 @@ Invariant: they have failed if the server's peers, or the site before, get far f
    again, or when it returns to service and is judged anew.
 6. A server that leaves service can no longer show whether its refusals last. If only the time of rule 2 was
    missing at its last reading in service, rule 3 decides at once: taking it out must not hide what its clients got.
+7. On a site with hardly any 4xx answers, a server that an operator has just returned is judged more sensitively: its
+   new release may refuse only the writes. If all servers have been returned like that, rule 4 needs no lost successes.
 
 Example: after a deployment, app2 answers 5 requests with 403, while the others serve 10. These 5 have failed, and so
 has each later one. If all three answer a client with 401 for two seconds, nothing has failed.
@@ -37,7 +39,7 @@ from console.cluster.availability.refusal_series import (
     SeriesStart,
     measure_difference,
 )
-from console.cluster.snapshot import PoolMember, Traffic
+from console.cluster.snapshot import Admin, PoolMember, Traffic
 
 USUAL_PERIOD_S = 600.0
 MAX_SERIES_S = 180.0
@@ -53,6 +55,8 @@ SERVER_DURATION_LIMITS_S = (2.0, 15.0)
 BACKEND_DURATION_LIMITS_S = (15.0, 30.0)
 MAX_BURST_S = 30.0
 PARTIAL_DURATION_FACTOR = 3
+MIN_REFUSING_READINGS = 6
+"""The readings with refusals that tell a few lasting ones from two bursts."""
 DOUBT_DURATION_SHARE = 0.2
 """The share of the time that a fault needs, from which requests are no longer reported as succeeding."""
 MAX_BACKGROUND_REFUSALS_PER_S = 5.0
@@ -91,6 +95,8 @@ class _Suspect:
         self.series: dict[bool, RefusalSeries] = {}
         """Its running series, by their `is_partial`. During a fault there is only one."""
         self.returned_s = -inf
+        self.readied_s = -inf
+        """When an operator last made it ready."""
         self.outlier: RefusalSeries | None = None
         """The series that has lacked only the time for a fault, if the server was in service at the latest reading."""
         self.doubt: Measure | None = None
@@ -104,10 +110,19 @@ class _Suspect:
     def is_likely_faulty(self) -> bool:
         """Whether it has a fault, or half of the evidence for one.
 
-        A partial series alone does not count, because all servers have one when the usual share rises.
+        A partial series counts only if it is sensitive, because all servers have one when the usual share rises.
         """
-        series = self.series.get(False)
-        return self.fault is not None or (series is not None and 2 * series.evidence >= COMPLETE_EVIDENCE)
+        counted = (series for series in self.series.values() if series.is_sensitive or not series.is_partial)
+        return self.fault is not None or any(2 * series.evidence >= COMPLETE_EVIDENCE for series in counted)
+
+    @property
+    def sensitive_series(self) -> RefusalSeries | None:
+        return next((series for series in self.series.values() if series.is_sensitive), None)
+
+    @property
+    def holds_back_answers(self) -> bool:
+        """Whether its answers must not become usual yet, because a fault would then be its own measure."""
+        return False in self.series or self.sensitive_series is not None
 
     def is_still_refusing(self, now_s: float) -> bool:
         """Whether it is likely faulty, and has refused a request lately. Sticky clients reach a drained server."""
@@ -161,6 +176,7 @@ class RefusalJudge:
         `failed_probes` are the latest answers of the probes that fail now, and were served before.
         `are_clients_served`: in the last seconds, not only the requests of probes have succeeded.
         """
+        were_held = {name for name, entry in self._entries.items() if entry.admin is not Admin.READY}
         self._entries = {reading.entry.server: reading.entry for reading in readings}
         self._suspects = {name: self._suspects.get(name) or _Suspect() for name in self._entries}
         self._fade(at_s - self._read_s)
@@ -168,6 +184,8 @@ class RefusalJudge:
         totals = {}
         for reading in readings:
             name = reading.entry.server
+            if name in were_held:
+                self._suspects[name].readied_s = at_s
             totals[name] = self._totals.get(name, Answers()).add(self._select(reading.counted))
             self._follow(reading, backend, usual_share, at_s)
         self._totals = totals
@@ -201,22 +219,30 @@ class RefusalJudge:
         if answers.refused and not suspect.fault and len(suspect.series) < 2:
             backend_pasts = (backend.recent, backend.past, backend.longer_past)
             start = SeriesStart(self._read_s, self._totals, backend_pasts, reading.meter.past)
-            for is_partial in (False, True):
-                suspect.series.setdefault(is_partial, RefusalSeries(start, usual_share, at_s, is_partial=is_partial))
-        if not suspect.fault and False not in suspect.series:
+            is_sensitive = self._is_sensitive(reading.entry, usual_share, at_s)
+            partial = RefusalSeries(start, usual_share, at_s, is_partial=True, is_sensitive=is_sensitive)
+            suspect.series.setdefault(False, RefusalSeries(start, usual_share, at_s, is_partial=False))
+            suspect.series.setdefault(True, partial)
+        if not suspect.fault and not suspect.holds_back_answers:
             self._usual = self._usual.add(answers)
         for series in list(suspect.series.values()):
             series.add(answers, usual_share, at_s)
             if not series.evidence or (not series.is_fault and at_s - series.start.at_s > MAX_SERIES_S):
                 self._end_series(suspect, series)
 
+    def _is_sensitive(self, entry: PoolMember, usual_share: float, at_s: float) -> bool:
+        """Whether rule 7 applies. One sticky client can bring a server a few refusals, and a release can add 304s."""
+        is_new = at_s - self._suspects[entry.server].readied_s < BURST_INTERVAL_S
+        return is_new and usual_share < MIN_USUAL_SHARE and not (entry.sticky or self.judges_redirects)
+
     def _end_series(self, suspect: _Suspect, series: RefusalSeries) -> None:
         """End a series. The answers that it has held back become usual, unless they were a fault."""
         del suspect.series[series.is_partial]
-        if series.is_fault or series.is_partial:
+        if series.is_fault or (series.is_partial and not series.is_sensitive):
             return
-        self._usual = self._usual.add(series.answers)
-        if suspect.doubt:
+        if not suspect.holds_back_answers:
+            self._usual = self._usual.add(series.answers)
+        if suspect.doubt and not series.is_partial:
             burst_s = min(MAX_BURST_S, series.duration_s)
             self._longest_burst_s[suspect.doubt] = max(self._longest_burst_s[suspect.doubt], burst_s)
 
@@ -251,7 +277,7 @@ class RefusalJudge:
                 is_notable = 3 * difference >= MIN_PEER_EVIDENCE and has_lasted
                 if is_notable or (suspect.is_new_in(series) and not series.answers.served):
                     suspect.doubt = Measure.PEERS
-            elif not series.is_partial:
+            else:
                 self._compare_with_past(suspect, series, are_clients_served=are_clients_served)
         if False in suspect.series and is_serving:  # a doubt ends with its series, and not by chance
             suspect.doubt = suspect.doubt or earlier_doubt
@@ -286,6 +312,10 @@ class RefusalJudge:
 
         The servers of such a fault all fail from the same reading on, so that none is blamed.
         """
+        if series.is_sensitive:
+            self._compare_new_servers_with_past(suspect, series)
+        if series.is_partial:
+            return
         total = Answers()
         for _, answers in self._list_answers_since(series):
             total = total.add(answers)
@@ -310,6 +340,20 @@ class RefusalJudge:
             self._begin_common_fault()
         elif series.duration_s >= DOUBT_DURATION_SHARE * needed_s:
             suspect.doubt = Measure.PAST
+
+    def _compare_new_servers_with_past(self, suspect: _Suspect, series: RefusalSeries) -> None:
+        """Judge whether all servers in service have begun to refuse a few requests after their returns (rule 7)."""
+        serving = [self._suspects[name] for name, entry in self._entries.items() if entry.serving and not entry.backup]
+        if not all(each.fault or each.sensitive_series for each in serving):
+            return
+        suspect.doubt = Measure.PAST
+        needed_s = self._choose_duration_s(series, Measure.PAST) / PARTIAL_DURATION_FACTOR
+        has_lasted = series.duration_s >= needed_s and series.refusing_reading_count >= MIN_REFUSING_READINGS
+        if series.evidence < COMPLETE_EVIDENCE or not has_lasted:
+            return
+        for each in serving:
+            if not each.fault and each.sensitive_series:
+                self._begin_fault(each, each.sensitive_series)
 
     def _is_confirmed_by_probe(self, series: RefusalSeries, backend_answers: Answers) -> bool:
         refuses_nearly_all = backend_answers.share >= 1 - REMAINING_SHARE

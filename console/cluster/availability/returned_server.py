@@ -116,7 +116,8 @@ class ReturnedServer(Immutable, kw_only=True):
         if not usual.served and (usual.failed or any(peer.fault for peer in peers)):
             return None
         symptom = next(list_worse_outcomes(usual, own), None)
-        if own.turned_away and not usual.turned_away:  # however long it has served before
+        has_serving_peer = any(not self._count([peer]).turned_away for peer in peers)
+        if own.turned_away and has_serving_peer:  # however long it has served before
             symptom = Symptom.ERRORS
         if symptom is Symptom.ERRORS and 2 * own.turned_away > own.failed:
             verb = "redirects" if own.failed_redirects > own.failed_refusals else "refuses"

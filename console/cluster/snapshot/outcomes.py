@@ -12,6 +12,10 @@ from console.base.values.duration import format_measured_duration
 from console.base.values.immutable import Immutable
 from console.base.values.text import inflect, pluralize
 
+MIN_NAMED_REFUSALS = 3
+MIN_NAMED_REFUSAL_SHARE = 0.01
+"""From these on, a result names the 4xx answers that have not failed. A few wrong ones can hide among usual ones."""
+
 
 class Fault(StrEnum):
     """What is wrong with the requests of a server, backend or frontend."""
@@ -186,6 +190,8 @@ class Traffic(Immutable, kw_only=True):
             parts[0] += f" ({self.turned_away} refused or redirected)"
         elif self.refused + self.redirected > self.answered / 2:
             parts.append(f"{self.refused + self.redirected} were refused or redirected")
+        elif self.refused >= max(MIN_NAMED_REFUSALS, MIN_NAMED_REFUSAL_SHARE * self.answered):
+            parts.append(f"{self.refused} got a 4xx answer")
         if self.delayed:
             longest = f" up to {format_measured_duration(self.longest_wait_s)}" if self.longest_wait_s else ""
             parts.append(f"{self.delayed} waited{longest}")

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from math import inf
 from pathlib import Path
 
 import pytest
@@ -205,3 +206,42 @@ async def test_a_server_that_fails_during_the_restart_of_a_member_leaves_without
         assert (run.progress.outcome, list_states(world)) == ("stopped", [OUT, IN, IN]), moments[-1].message
         assert world.stopped_nodes == set()
         assert time.monotonic() - failed_s[0] < RECOVERY_TIMEOUT_S / 2
+
+
+class RareFault:
+    """Each server fails every `interval`th request after it has been out of service, as after a wrong release."""
+
+    def __init__(self, world: World, interval: int, max_count: float = inf) -> None:
+        self._world = world
+        self._interval = interval
+        self._max_count = max_count
+        self._request_counts: dict[str, int] = {}
+
+    def fails(self, name: str) -> bool:
+        for server in SERVERS:
+            if self._world.get_admin_states(server) != IN:
+                self._request_counts[server] = 0
+        if name not in self._request_counts:
+            return False
+        self._request_counts[name] += 1
+        count, rest = divmod(self._request_counts[name], self._interval)
+        return rest == self._interval // 2 and count < self._max_count
+
+
+@pytest.mark.parametrize(("interval", "states"), [(10, [OUT, IN, IN]), (20, [OUT, OUT, IN])])
+async def test_servers_that_fail_only_a_few_requests_leave_and_an_unchanged_one_stays(
+    tmp_path: Path, interval: int, states: list[set[Admin]]
+) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        async with send_traffic(session, world, RareFault(world, interval).fails, 1, 0.25):
+            run, moments = await followed(await begun(session, Says(), make_runbook(RESTART)))
+        assert (run.progress.outcome, list_states(world)) == ("stopped", states)
+        assert "app1 has failed " in moments[-1].message
+        assert "app3" not in run.progress.changed_at_by_target
+
+
+async def test_one_stray_error_of_each_returned_server_stops_no_run(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        async with send_traffic(session, world, RareFault(world, 20, max_count=1).fails, 1, 0.25):
+            run, _ = await followed(await begun(session, Says(), make_runbook(RESTART)))
+        assert (run.progress.outcome, list_states(world)) == ("done", [IN, IN, IN])

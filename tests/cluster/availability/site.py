@@ -99,7 +99,7 @@ class Site:
         `healthy_answer`: what the user gets from a server whose answer is QUICK.
         """
         start_s = self.now_s
-        server = server or self._choose_server()
+        server = server or self.choose_server()
         if self.repeats_errors and self.answers[server][0] >= 500:
             self._rows[server].counts.update(("stot", "wretr", "wredis"))
             server = min(self.answers, key=self.answers.__getitem__)
@@ -126,7 +126,7 @@ class Site:
 
         def send_round() -> None:
             nonlocal totals
-            for server in (self._choose_server() for _ in range(size)):
+            for server in (self.choose_server() for _ in range(size)):
                 status, seconds = answer or self.answers[server]
                 self.send((status, seconds), server=server)
                 totals += Traffic(failed=1) if status >= 500 else Traffic(succeeded=1, refused=status // 100 == 4)
@@ -157,12 +157,12 @@ class Site:
             self.send(own_status=self.own_status)
         self.after(self.random.expovariate(self.users_per_s or 1.0), self._send_users)
 
-    def _choose_server(self) -> str:
+    def choose_server(self) -> str:
         if self.sticky:
             return self.random.choices(list(self.weights), list(self.weights.values()))[0]
         name = min(self.weights, key=lambda name: (self._turns[name] + 1) / self.weights[name])
         self._turns[name] += 1
-        return self._choose_server() if name in self.down | self.drained else name
+        return self.choose_server() if name in self.down | self.drained else name
 
     def _make_view(self) -> BalancerView:
         rows = {name: row.read(name) for name, row in self._rows.items()}

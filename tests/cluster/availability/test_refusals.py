@@ -1,13 +1,13 @@
 """A 4xx answer or a redirect has failed if the peers, or the site before, get far fewer. Ordinary ones are no fault."""
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from functools import partial
 
 import pytest
 
 from console.cluster.availability.requests import has_undecided_refusals
 from console.cluster.availability.returned_server import ReturnedServer, Trial
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Snapshot, Traffic
 from console.presentation.card import describe_clients
 from tests.cluster.availability.site import QUICK, Site, summarize
 
@@ -180,3 +180,59 @@ def test_the_refusals_of_a_server_count_if_it_leaves_before_they_have_lasted_lon
     snapshot = site.run(15)[-1]
     assert_counted(site, snapshot, 403)
     assert not has_undecided_refusals(snapshot)
+
+
+def send_writes(site: Site, per_s: float, broken: Container[str]) -> list[int]:
+    """Let clients write, which the broken servers refuse. Return the list that gets the statuses of the writes."""
+    statuses = []
+
+    def write() -> None:
+        server = site.choose_server()
+        statuses.append(422 if server in broken else 200)
+        site.send((statuses[-1], 0.002), server=server)
+        site.after(site.random.expovariate(per_s), write)
+
+    write()
+    return statuses
+
+
+@pytest.mark.parametrize("writes_per_s", [0.75, 1.5])
+@pytest.mark.parametrize(
+    ("names", "cause"), [(["app1"], "server-failing app1"), (["app1", "app2", "app3"], "requests-failing lb1/app")]
+)
+def test_a_release_that_refuses_only_the_few_writes_is_a_fault(
+    names: list[str], cause: str, writes_per_s: float
+) -> None:
+    site = start(14)
+    broken: set[str] = set()
+    statuses = send_writes(site, writes_per_s, broken)
+    site.run(120, interval_s=2)
+    for name in names:
+        site.drained = {name}
+        site.run(10)
+        site.drained = set()
+        broken.add(name)
+        site.run(4)
+    snapshots = site.run(90)
+    assert {tuple(summarize(snapshot)[2]) for snapshot in snapshots[60:]} == {(cause,)}
+    assert snapshots[-1].availability.requests.totals.failed == pytest.approx(statuses.count(422), rel=0.1, abs=5)
+
+
+@pytest.mark.parametrize("refusals_per_s", [0.05, 0.2])
+@pytest.mark.parametrize("weights", [(1, 1), (1, 1, 1)])
+def test_a_few_usual_refusals_are_no_fault_after_restarts(weights: tuple[int, ...], refusals_per_s: float) -> None:
+    site = start(15, *weights)
+    send_writes(site, refusals_per_s, site.answers)
+    snapshots = site.run(120, interval_s=2)
+    for name in site.answers:
+        site.drained = {name}
+        snapshots += site.run(10)
+        site.drained = set()
+        snapshots += site.run(4)
+    snapshots += site.run(120)
+    assert not any(snapshot.availability.is_failing for snapshot in snapshots)
+
+
+def test_a_result_names_the_usual_refusals() -> None:
+    assert Traffic(succeeded=1095, refused=54).describe() == "none of 1095 requests failed, 54 got a 4xx answer"
+    assert Traffic(succeeded=1095, refused=5).describe() == "none of 1095 requests failed"
