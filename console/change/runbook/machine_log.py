@@ -195,7 +195,8 @@ class MachineLog:
         machine = self._machine_by_node.setdefault(node, event.machine or node)
         work = self.work_by_machine.setdefault(machine, MachineWork())
         work.are_absences_known = event.is_temporary is not None
-        if self._is_in_service(node):
+        has_returned = bool(work.ended_absences_s)  # it may fail its clients by now
+        if has_returned or self._is_in_service(node):
             self._changed_at_by_node.setdefault(node, at)
             if event.is_temporary:
                 self._begin_absence(node)

@@ -1,8 +1,9 @@
 """Finds the long reads of a member, and the clients that are connected to no other member.
 
 1. A driver that knows the replica set keeps a connection to every visible member.
-2. A client is recognized by its application name, because its address can differ from member to member. Without a
-   name, its host and its driver are compared. On the member's own machine, it has every address of that machine.
+2. A client is recognized by its host and its program: the application name, or else the driver. On the member's own
+   machine, it has every address of that machine. A named client can have another address at each member, and so can an
+   agent beside each member. For these the program is enough, unless the other member lacks only some of its hosts.
 3. A client counts only if one of its connections outlasts two comparisons, so one that comes or goes does not.
 4. Drivers find a restarted member only at their next check, so their absence from it proves nothing at first.
 """
@@ -10,7 +11,7 @@
 import asyncio
 from collections.abc import Collection, Sequence
 from contextlib import suppress
-from typing import Protocol, runtime_checkable
+from typing import NamedTuple, Protocol, runtime_checkable
 
 from console.base.system.tasks import run_together
 from console.base.values.address import is_loopback, split
@@ -53,6 +54,28 @@ class ListsClients(Protocol):
 
     async def list_open_reads(self, member: str) -> Sequence[OpenRead]:
         """Return the reads and cursors of its clients that would not resume elsewhere. Raises Refused."""
+
+
+class _ClientList(NamedTuple):
+    """The clients of one member, and the addresses of its machine."""
+
+    clients: Sequence[ConnectedClient]
+    machine_hosts: Collection[str]
+
+    def is_beside_member(self, client: ConnectedClient) -> bool:
+        host, _ = split(client.host)
+        return host in self.machine_hosts or is_loopback(host)
+
+    def may_differ_in_host(self, client: ConnectedClient) -> bool:
+        return bool(client.application) or self.is_beside_member(client)
+
+    def list_host_keys(self, client: ConnectedClient) -> set[tuple[str, str]]:
+        """Each address by which the client can be recognized, with its program."""
+        hosts = [split(client.host)[0], *(self.machine_hosts if self.is_beside_member(client) else ())]
+        return {(host, _name_program(client)) for host in hosts}
+
+    def count_hosts(self, program: str) -> int:
+        return len({split(client.host)[0] for client in self.clients if _name_program(client) == program})
 
 
 def can_have_clients(member: Member) -> bool:
@@ -109,15 +132,15 @@ async def _find_direct_clients(
 
     On an ordinary site, the first other member has all clients, and nothing more is read.
     """
-    own_hosts = _list_machine_hosts(snapshot, member)
+    own = _ClientList(clients, _list_machine_hosts(snapshot, member))
     for pause_s in COMPARISON_PAUSES_S:
         if not clients:
             return ()
         await asyncio.sleep(pause_s)
         for other in others:
-            hosts = _list_machine_hosts(snapshot, other)
-            known = {each for client in await plugin.list_clients(other.name) for each in _identify(client, hosts)}
-            clients = [client for client in clients if known.isdisjoint(_identify(client, own_hosts))]
+            listed = _ClientList(await plugin.list_clients(other.name), _list_machine_hosts(snapshot, other))
+            unmatched = _list_unmatched(own, listed)
+            clients = [client for client in clients if client in unmatched]
             if not clients:
                 return ()
         lasting = {client.oldest_connection_id for client in await plugin.list_clients(member.name)}
@@ -129,16 +152,23 @@ async def _find_direct_clients(
     return clients
 
 
-def _identify(client: ConnectedClient, machine_hosts: Collection[str]) -> set[tuple[str, ...]]:
-    """The keys by which it can be recognized, for a client of a member whose machine has these addresses.
+def _list_unmatched(own: _ClientList, other: _ClientList) -> set[ConnectedClient]:
+    """Return the clients of one member that the other member does not have (rule 2)."""
+    other_keys = {key for client in other.clients for key in other.list_host_keys(client)}
+    unmatched = {client for client in own.clients if other_keys.isdisjoint(own.list_host_keys(client))}
+    matched_programs = {_name_program(client) for client in own.clients if client not in unmatched}
+    movable_programs = {_name_program(client) for client in other.clients if other.may_differ_in_host(client)}
 
-    An agent that runs beside each member, and connects to it alone, is the same client everywhere.
-    """
-    if client.application:
-        return {(client.application,)}
-    host, _ = split(client.host)
-    is_beside_member = host in machine_hosts or is_loopback(host)
-    return {(each, client.driver) for each in (["", host, *machine_hosts] if is_beside_member else [host])}
+    def has_other_address(client: ConnectedClient) -> bool:
+        program = _name_program(client)
+        lacks_host = program in matched_programs and other.count_hosts(program) < own.count_hosts(program)
+        return own.may_differ_in_host(client) and program in movable_programs and not lacks_host
+
+    return {client for client in unmatched if not has_other_address(client)}
+
+
+def _name_program(client: ConnectedClient) -> str:
+    return client.application or client.driver
 
 
 def _list_machine_hosts(snapshot: Snapshot, member: Member) -> set[str]:

@@ -70,6 +70,20 @@ async def test_a_client_beside_another_member_does_not_hide_one_on_a_third_machi
     assert "connect only to db1: mongoc at 10.0.0.8" in warned(await make_plan(session, "step-down", "db1"))
 
 
+@pytest.mark.parametrize("client", [BILLING, UNNAMED], ids=["named", "unnamed"])
+async def test_servers_that_know_the_set_do_not_hide_their_peer_that_does_not(
+    session: Session, world: World, client: ConnectedClient
+) -> None:
+    members = (await session.refresh()).replica_set.members
+    direct, *peers = (replace(client, host=member.address.rpartition(":")[0]) for member in members)
+    for member in members:
+        world.connected_clients[member.name] += peers
+    world.connected_clients["db1"].append(direct)
+    warning = warned(await make_plan(session, "step-down", "db1"))
+    assert f"at {direct.host}; any writes from there would fail" in warning
+    assert not any(f"at {peer.host}" in warning for peer in peers)
+
+
 async def test_short_lived_connections_cause_no_warning(session: Session) -> None:
     async def list_new_connection(member: str) -> list[ConnectedClient]:
         return [replace(UNNAMED, oldest_connection_id=next(numbers))] if member == "db1" else []

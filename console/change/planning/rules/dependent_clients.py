@@ -2,8 +2,8 @@
 
 They come and go, so they are no part of the steps or of the hash of a plan.
 
-A direct client is missed if it has the same `appName` as one that knows the replica set, and unnamed clients with the
-same host and driver count as one. MongoDB does not report the client of a cursor between two batches.
+Clients with the same host and `appName`, or without one the same driver, count as one. So a direct client is missed
+beside one that knows the replica set. MongoDB does not report the client of a cursor between two batches.
 """
 
 from collections.abc import Iterator, Sequence
