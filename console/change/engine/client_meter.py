@@ -76,6 +76,7 @@ class _ClientMeter:
         self._before = read_service(poller.observe())
         self._first_snapshot = poller.observe()
         self._longest_wait_s = 0.0
+        self._waiting_count = 0
         self._outage = ""
         self._writes = _WriteMeter(poller.observe())
         self._slowdown = SlowdownMeter(poller.observe(), time.monotonic())
@@ -84,7 +85,9 @@ class _ClientMeter:
         snapshot = self._poller.observe()
         traffic = snapshot.availability.requests.traffic
         self._outage = self._outage or explain_impossible_service(snapshot) or ""
-        impact = replace(compare_readings(self._before, read_service(snapshot)), outage=self._outage)
+        reading = read_service(snapshot)
+        self._waiting_count = reading.count_waiting(self._waiting_count)
+        impact = replace(compare_readings(self._before, reading), outage=self._outage)
         impact = replace(impact, ended_sessions=tuple(dict.fromkeys(self._run.ended_sessions)))
         impact = self._writes.add_reading(impact, snapshot)
         impact = replace(impact, slow_period=self._slowdown.add_reading(snapshot, time.monotonic()))
@@ -92,7 +95,7 @@ class _ClientMeter:
         self._longest_wait_s = max(self._longest_wait_s, traffic.longest_wait_s)
         if impact.requests is None:
             return impact
-        requests = replace(impact.requests, waiting=traffic.waiting, longest_wait_s=self._longest_wait_s)
+        requests = replace(impact.requests, waiting=self._waiting_count, longest_wait_s=self._longest_wait_s)
         return replace(impact, requests=requests)
 
     async def finish(self) -> ClientImpact:

@@ -10,7 +10,7 @@ from console.change.runbook.measurements import add_requests, count_requests, de
 from console.change.runbook.operator import RunbookEvent
 from console.change.runbook.progress import RunbookProgress
 from console.change.values.client_impact import ClientImpact, ServiceReading, compare_readings, read_service
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Snapshot, Traffic
 
 
 class ClientTally:
@@ -22,6 +22,7 @@ class ClientTally:
         self._first_reading = first_reading
         self._last_reading = first_reading
         self._periods: list[ClientImpact] = []
+        self._waiting_count = first_reading.count_waiting((self._earlier.requests or Traffic()).waiting)
 
     @classmethod
     def begin(cls, journal: Journal, progress: RunbookProgress, snapshot: Snapshot) -> ClientTally:
@@ -43,6 +44,8 @@ class ClientTally:
         period = compare_readings(self._last_reading, reading)
         self._periods.append(replace(change, election=change.election or period.election) if change else period)
         self._last_reading = reading
+        waiting_after_change = change.requests.waiting if change and change.requests else 0
+        self._waiting_count = reading.count_waiting(max(self._waiting_count, waiting_after_change))
 
     @property
     def summary(self) -> str:
@@ -54,8 +57,9 @@ class ClientTally:
         return "; ".join(filter(None, (self._describe_requests(reading), *self._describe_writes())))
 
     def count_until(self, reading: ServiceReading) -> ClientImpact:
-        """The requests from the start of the run up to this reading."""
-        return add_requests([self._earlier, compare_readings(self._first_reading, reading)])
+        """The requests from the start of the run up to this reading, and those that still wait then."""
+        whole = add_requests([self._earlier, compare_readings(self._first_reading, reading)])
+        return whole.with_waiting(reading.count_waiting(self._waiting_count))
 
     def _describe_requests(self, last_reading: ServiceReading) -> str:
         whole = self.count_until(last_reading)

@@ -61,7 +61,7 @@ def decode_cluster_state(stored: Mapping[str, Any] | None) -> ClusterState | Non
         return None
 
 
-def describe_requests(states: Iterable[ClusterState | None], ended_sessions: Iterable[str] = ()) -> str:
+def describe_requests(states: Sequence[ClusterState | None], ended_sessions: Iterable[str] = ()) -> str:
     """The requests over successive states, and what the figures do not include."""
     figures = _describe_counts(states)
     ended = "; ".join(dict.fromkeys(ended_sessions))
@@ -79,8 +79,8 @@ def list_cluster_states(own_records: Iterable[Record]) -> Iterator[ClusterState]
             is_after_resume = False
 
 
-def count_requests(states: Iterable[ClusterState | None]) -> ClientImpact:
-    """The requests and probes over successive states."""
+def count_requests(states: Sequence[ClusterState | None]) -> ClientImpact:
+    """The requests and probes over successive states, and the requests that still wait at the last one."""
     impacts: list[ClientImpact] = []
     for is_continuous, group in groupby(pairwise(states), lambda pair: _have_same_totals(*pair)):
         pairs = list(group)
@@ -89,7 +89,10 @@ def count_requests(states: Iterable[ClusterState | None]) -> ClientImpact:
             whole = _compare_states(pairs[0][0], pairs[-1][1])
             parts = [replace(add_requests(parts), requests=whole.requests)]
         impacts += parts
-    return add_requests(impacts)
+    waiting_count = 0
+    for state in filter(None, states):
+        waiting_count = state.count_waiting(waiting_count)
+    return add_requests(impacts).with_waiting(waiting_count)
 
 
 def add_requests(impacts: Sequence[ClientImpact]) -> ClientImpact:
@@ -102,7 +105,7 @@ def add_requests(impacts: Sequence[ClientImpact]) -> ClientImpact:
     )
 
 
-def _describe_counts(states: Iterable[ClusterState | None]) -> str:
+def _describe_counts(states: Sequence[ClusterState | None]) -> str:
     impact = count_requests(states)
     missing = f"not measured: {', '.join(impact.missing_data_notes)}" if impact.missing_data_notes else ""
     probes = impact.probes
@@ -110,6 +113,9 @@ def _describe_counts(states: Iterable[ClusterState | None]) -> str:
         return missing or "not measured"
     total = impact.requests or Traffic()
     figures = f"{total.failed} of {total.answered} requests failed" if total.answered else "no requests"
+    if total.waiting:  # they may yet fail
+        answered = figures if total.failed else f"{pluralize(total.answered, 'request')} got an answer"
+        figures = f"{answered}, {total.waiting} still waiting"
     figures = add_probe_failures(figures, total, probes)
     return "; ".join(filter(None, (figures, f"{total.delayed} waited" if total.delayed else "", missing)))
 

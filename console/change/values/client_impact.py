@@ -3,12 +3,15 @@
 from collections.abc import Iterator, Sequence
 
 from msgspec import field
+from msgspec.structs import replace
 
 from console.base.values.duration import format_rounded_duration, format_short_duration
 from console.base.values.immutable import Immutable
 from console.base.values.text import join_names, pluralize
+from console.cluster.availability.backlog import count_open
+from console.cluster.availability.returned_server import MIN_OPEN_REQUESTS
 from console.cluster.routing.virtual_addresses import list_virtual_addresses
-from console.cluster.snapshot import Balancer, Health, Snapshot, Traffic
+from console.cluster.snapshot import Balancer, Health, PoolMember, Snapshot, Traffic
 from console.cluster.snapshot.outcomes import add_up
 
 LOST_CONNECTIONS = "lost any open connections"
@@ -28,6 +31,17 @@ class ServiceReading(Immutable, kw_only=True):
     """The requests of this console to the addresses of the whole site, since it started."""
     holder_by_address: dict[str, str] = field(default_factory=dict)
     """The virtual addresses that exactly one host has."""
+    waiting_count: int = 0
+    """The requests that wait unusually long. They are not in `totals` yet."""
+    left_open_count: int = 0
+    """The requests that are open on servers which get no new ones."""
+
+    def count_waiting(self, earlier_count: int) -> int:
+        """The requests that wait now, if so many did at the reading before.
+
+        Soon after a server was taken out, its counters show nothing unusual, but its requests wait until they end.
+        """
+        return max(self.waiting_count, min(earlier_count, self.left_open_count))
 
 
 class PrimaryChange(Immutable, kw_only=True):
@@ -103,6 +117,10 @@ class ClientImpact(Immutable, kw_only=True):
             return self.write_gap_s or self.time_without_primary_s
         return (self.write_gap_s or self.election.time_without_primary_s) if self.election else None
 
+    def with_waiting(self, count: int) -> ClientImpact:
+        """The same period, with so many requests that still wait at its end."""
+        return replace(self, requests=replace(self.requests, waiting=count)) if self.requests else self
+
     def describe(self) -> str:
         """Return a text such as `Clients: 3 of 41 requests failed`; empty if there is nothing to report."""
         return f"Clients: {self.summary}" if self.summary else ""
@@ -116,7 +134,7 @@ class ClientImpact(Immutable, kw_only=True):
         counted = ""
         if self.requests and self.has_traffic:
             waiting = self.requests.waiting
-            counted = self.requests.describe(has_uncounted_failures=bool(self.ended_sessions))
+            counted = self.requests.describe(has_uncounted_failures=bool(self.ended_sessions or waiting))
             counted += f", {waiting} still waiting" if waiting else ""
         if self.outage and not (self.probes.failed or (self.requests and self.requests.failed)):
             failure = f"not served for a time ({self.outage})"
@@ -171,6 +189,7 @@ def read_service(snapshot: Snapshot) -> ServiceReading:
     backends = (backend for balancer in snapshot.balancers for backend in balancer.facts.backends)
     is_counted = any(backend.has_response_counters for backend in backends)
     probes = add_up([probe.outcomes for probe in snapshot.probes if not probe.balancer])
+    closed = [entry for server in snapshot.app_servers for entry in server.known_pool_entries if not entry.serving]
     return ServiceReading(
         totals=snapshot.availability.requests.totals if is_counted else None,
         missing_data_notes=tuple(
@@ -186,7 +205,22 @@ def read_service(snapshot: Snapshot) -> ServiceReading:
         holder_by_address={
             shared.address: shared.holders[0] for shared in list_virtual_addresses(snapshot) if len(shared.holders) == 1
         },
+        waiting_count=max(snapshot.availability.requests.traffic.waiting, sum(map(_count_stranded, closed))),
+        left_open_count=sum(map(count_open, closed)),
     )
+
+
+def _count_stranded(entry: PoolMember) -> int:
+    """The requests that a server has left unanswered just before it was taken out.
+
+    A few are only in flight, and long polls are as many as before: as many of them end as begin.
+    If most of its open requests are unanswered, all count, because the recent counters lack the first and last ones.
+    """
+    open_count = count_open(entry)
+    count = min(open_count, entry.traffic.unanswered_requests) if entry.traffic else 0
+    if count < MIN_OPEN_REQUESTS:
+        return 0
+    return open_count if 2 * count > open_count else count
 
 
 def _explain_missing_counters(balancer: Balancer) -> str:

@@ -52,7 +52,7 @@ def step_down(session: Session) -> Run:
         ({"requests": Traffic(succeeded=38, failed=3)}, "3 of 41 requests failed"),
         (
             {"requests": Traffic(succeeded=9, delayed=4, longest_wait_s=1.2, waiting=2)},
-            "none of 9 requests failed, 4 waited up to 1.2 s, 2 still waiting",
+            "9 requests got an answer, 4 waited up to 1.2 s, 2 still waiting",
         ),
         ({"election": make_election(0.2)}, "writes paused for at least 200 ms"),
         ({"election": make_election(0.2), "write_gap_s": 0.5}, "writes paused for 500 ms"),
