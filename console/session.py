@@ -17,7 +17,7 @@ from console.change.actions.members.step_down_to import SUCCESSOR_PARAMETER
 from console.change.drills.results import DrillHistory
 from console.change.engine import interrupted
 from console.change.engine.between_changes import end_downtime_marks, record_manual_downtime, restore_held_servers
-from console.change.engine.drill_meter import measure_run
+from console.change.engine.drill_meter import execute_and_store_harm, measure_run
 from console.change.engine.execution import RunMode, execute_run
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.reconcile import StepObservation, observe_steps
@@ -636,6 +636,8 @@ class Session(Monitor):
         execute = partial(execute_run, mode=mode, cluster=cluster)
         if mode is RunMode.START:
             execute = partial(measure_run, execute=execute, cluster=cluster, history=self.drill_history)
+        else:
+            execute = partial(execute_and_store_harm, execute=execute, history=self.drill_history)
         self.run = Run(plan, partial(self._execute_and_update_findings, execute), run, confirmation, shown)
         self._runs = [*self.open_runs, self.run]
         return self.run

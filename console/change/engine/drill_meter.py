@@ -33,10 +33,13 @@ SUSPEND_THRESHOLD_S = 1.0
 async def measure_run(
     run: Run, execute: RunExecutor, cluster: LiveCluster, history: DrillHistory
 ) -> tuple[Outcome, str]:
-    """Execute a run; if it is a completed step-down or drill, store the result, and set `run.drill_summary`."""
+    """Execute a run; if it is a completed step-down or drill, store the result, and set `run.drill_summary`.
+
+    Of any other run, store the harm that its step-down has done.
+    """
     is_drill = run.confirmation.is_drill
     if not is_drill and run.plan.action != STEP_DOWN_ACTION:
-        return await execute(run)
+        return await execute_and_store_harm(run, execute, history)
     async with TaskOwner() as tasks:
         measurement = None
         with ignore_measuring_errors():
@@ -49,7 +52,38 @@ async def measure_run(
             # The run has ended, also if the console is closed meanwhile.
             with suppress(asyncio.CancelledError), ignore_measuring_errors():
                 await _store_result(run, measurement, cluster, history)
+        else:
+            await _store_harm(run, history)
     return outcome, message
+
+
+async def execute_and_store_harm(run: Run, execute: RunExecutor, history: DrillHistory) -> tuple[Outcome, str]:
+    """Execute a run without probes, and store the failed requests if it has moved the Primary."""
+    result = await execute(run)
+    await _store_harm(run, history)
+    return result
+
+
+async def _store_harm(run: Run, history: DrillHistory) -> None:
+    """Store a step-down with failed requests, whichever action had it, and however its run has ended.
+
+    Otherwise the next plan would reassure with an older one. Without failures, such a run is no evidence.
+    """
+    impact = run.client_impact or ClientImpact()
+    has_lost_primary = impact.election or impact.time_without_primary_s
+    has_stepped_down = has_lost_primary and any(step.op.moves_primary for step in run.plan.steps)
+    if not (has_stepped_down and impact.requests and impact.requests.failed):
+        return
+    result = DrillResult(
+        at=datetime.now(UTC),
+        action=STEP_DOWN_ACTION,
+        target=run.plan.target,
+        primary_gap_s=impact.election.time_without_primary_s if impact.election else None,
+        balancer_request_count=impact.requests.answered,
+        balancer_failure_count=impact.requests.failed,
+    )
+    with suppress(asyncio.CancelledError), ignore_measuring_errors():
+        await asyncio.to_thread(history.add, result)
 
 
 async def _store_result(run: Run, measurement: _Measurement, cluster: LiveCluster, history: DrillHistory) -> None:
@@ -140,7 +174,9 @@ class _Measurement:
 
     def make_result(self, run: Run, impact: ClientImpact) -> DrillResult:
         election = impact.election
-        requests = None if impact.missing_data_notes else impact.requests
+        # An incomplete count shows that requests have failed, but not that none has.
+        has_failures = impact.requests and impact.requests.failed
+        requests = impact.requests if has_failures or not impact.missing_data_notes else None
         return DrillResult(
             at=datetime.now(UTC),
             action=run.plan.action,

@@ -1,5 +1,6 @@
 """Both drills on the cluster in memory, whose elections take a known time."""
 
+import asyncio
 import re
 import time
 from collections.abc import Callable
@@ -8,6 +9,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from console.base.values.outcome import Outcome
 from console.change.drills.results import DrillHistory
 from console.change.engine.run import Confirmation
 from console.change.runbook.markdown_report import render_markdown
@@ -17,6 +19,8 @@ from console.config.locations import BUNDLED_RUNBOOKS_DIR
 from console.ports.protocols import ProbeReply
 from console.session import Session
 from console.watch.instances.prober import Prober
+from tests.change.engine.runs import start_as_person
+from tests.change.engine.test_service_guard import send_traffic
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed
 
@@ -109,6 +113,24 @@ async def test_an_ordinary_step_down_is_measured_and_replaces_a_damaged_file(tmp
     assert result.request_probe is None
     assert result.write_probe
     assert result.write_probe.longest_outage_s == pytest.approx(2, abs=0.15)
+
+
+@pytest.mark.parametrize("action", ["step-down", "restart"])
+async def test_a_plan_does_not_skip_a_step_down_whose_run_has_failed(tmp_path: Path, action: str) -> None:
+    def fails(_: str) -> bool:
+        return harmed is not None and world.primary != harmed
+
+    harmed = None
+    async with memory_session(tmp_path) as (session, world), send_traffic(session, world, fails):
+        assert await (await start_as_person(session, "step-down", "")).wait() is Outcome.DONE
+        await asyncio.sleep(120)
+        assert "Requests should only wait: none of" in " ".join(session.make_plan("step-down", "").notes)
+        harmed = world.primary
+        run = await start_as_person(session, action, session.snapshot.replica_set.primary.name)
+        assert await run.wait() is not Outcome.DONE
+        harmed = None
+        await asyncio.sleep(120)
+        assert "Requests can fail meanwhile, as in the last step-down." in session.make_plan("step-down", "").notes
 
 
 async def test_the_server_drill_shows_requests_that_do_not_recover_and_restores_the_server(tmp_path: Path) -> None:
