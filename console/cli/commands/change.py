@@ -6,6 +6,7 @@ import select
 import shlex
 import signal
 import sys
+import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from functools import partial
@@ -31,6 +32,7 @@ from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.help import Command, CommandGroup
 from console.cli.common.password_prompt import ask_for_passwords, confirm_new_host
+from console.cli.common.questions import QuestionWithdrawn, ask_operator, withdraw_questions_at
 from console.cli.common.settings import (
     JSON_LINES_OPTION,
     JSON_OPTION,
@@ -46,7 +48,6 @@ from console.watch.head_start import take_head_start
 lazy from console.change.engine.run import Confirmation, Run
 lazy from console.change.review.required_confirmation import RequiredConfirmation
 lazy from console.change.review.start_obstacles import review_start
-lazy from console.cli.commands.status import ask_operator
 lazy from console.cli.output.plan_text import (
     list_warnings,
     print_event,
@@ -470,7 +471,13 @@ async def _handle_event(event: Event, started: Run, as_json: bool) -> None:
                 echo(clean(event.note, limit=1000))
             print_event(event)
     if event.choices:
-        started.answer(await ask_step_timeout_choice(event, as_json))
+        await answer_step_timeout(started, event, as_json)
+
+
+async def answer_step_timeout(run: Run, event: Event, as_json: bool) -> None:
+    """Pass the operator's choice at the deadline of a step to its run. A run that was told to stop needs none."""
+    with contextlib.suppress(QuestionWithdrawn):
+        run.answer(await ask_step_timeout_choice(event, as_json))
 
 
 async def ask_step_timeout_choice(event: Event, as_json: bool) -> str:
@@ -493,7 +500,10 @@ def ask_choice[ChoiceT: str](prompt: str, choices: Mapping[ChoiceT, str], defaul
 
 @contextlib.contextmanager
 def stop_on_signals(stop: Callable[[str], None]) -> Iterator[None]:
-    """Call `stop` at SIGHUP, SIGTERM or SIGINT during the block, so that the current step is the last one."""
+    """Call `stop` at SIGHUP, SIGTERM or SIGINT during the block, so that the current step is the last one.
+
+    That also ends a question, which would otherwise keep the run and its lease until somebody answers.
+    """
     if (background := get_settings().background_loop) is not None:  # the prompt handles signals and asks what to do
         background.stop_callbacks.append(stop)
         try:
@@ -503,10 +513,17 @@ def stop_on_signals(stop: Callable[[str], None]) -> Iterator[None]:
         return
     loop = asyncio.get_running_loop()
     signals = (signal.SIGHUP, signal.SIGTERM, signal.SIGINT)
+    stop_request = threading.Event()
+
+    def on_signal(name: str) -> None:
+        stop(name)
+        stop_request.set()
+
     for number in signals:
-        loop.add_signal_handler(number, stop, number.name)
+        loop.add_signal_handler(number, on_signal, number.name)
     try:
-        yield
+        with withdraw_questions_at(stop_request):
+            yield
     finally:
         for number in signals:
             loop.remove_signal_handler(number)

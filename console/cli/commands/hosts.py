@@ -11,11 +11,11 @@ import click
 from console.base.values.text import clean, format_name_suggestion
 from console.change.journal import Journal
 from console.change.journal.events import HostKeyAccepted
-from console.cli.commands.status import ask_operator
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.help import CommandGroup
 from console.cli.common.password_prompt import ask_for_passwords, ask_for_secrets
+from console.cli.common.questions import ask_operator
 from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cluster.identity.shell_names import strip_jump_hosts
 from console.cluster.layout import Layout

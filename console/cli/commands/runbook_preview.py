@@ -18,8 +18,8 @@ from console.change.runbook.proposals import read_proposals
 from console.change.runbook.stage_keys import get_stage_title
 from console.change.values.action import ParameterValue
 from console.cli.commands.change import EXIT_CODES
-from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.questions import ask_operator
 from console.cli.common.settings import UsageError
 from console.cli.output import tables
 from console.cli.output.plan_text import print_lines

@@ -21,12 +21,12 @@ from console.change.runbook.progress import has_changed_something
 from console.cli.commands.change import (
     EXIT_CODES,
     EXIT_NEEDS_MANUAL_CHECK,
+    answer_step_timeout,
     ask_choice,
-    ask_step_timeout_choice,
     stop_on_signals,
 )
-from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
+from console.cli.common.questions import QuestionWithdrawn, ask_operator
 from console.cli.common.settings import UsageError
 from console.cli.output.plan_text import list_warnings, print_event, print_plan_to_confirm
 from console.cli.output.runbook_progress import RunbookDisplay
@@ -100,7 +100,13 @@ class TerminalOperator:
         self._printed_warnings: set[str] = set()
 
     async def answer(self, question: StageQuestion) -> Answer:
-        """The answer from the options, or from the terminal."""
+        """The answer from the options, or from the terminal. A signal answers with a stop."""
+        try:
+            return await self._find_answer(question)
+        except QuestionWithdrawn:
+            return Answer(choice="stop")
+
+    async def _find_answer(self, question: StageQuestion) -> Answer:
         if question.kind == "plan":
             return await self._confirm_plan(question)
         if question.kind == "problem":
@@ -214,7 +220,7 @@ async def follow_stages(session: Session, run: RunbookRun, as_json: bool, purpos
                         _log_event(event, run, as_json)
                 if step_event and step_event.choices:
                     for change in (change for change in session.open_runs if change.id == step_event.run_id):
-                        change.answer(await ask_step_timeout_choice(step_event, as_json))
+                        await answer_step_timeout(change, step_event, as_json)
     if run.progress.result is purpose:
         return 0
     if run.progress.result is Outcome.ROLLED_BACK:

@@ -2,7 +2,7 @@
 
 import asyncio
 import sys
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterator, Iterable
 from contextlib import aclosing, asynccontextmanager, suppress
 
 import click
@@ -42,12 +42,6 @@ lazy from console.change.repair.advisor import RepairAdvisor
 
 READ_TIMEOUT_S = 15.0
 """How long commands try to read all of the cluster on a busy machine."""
-
-
-async def ask_operator[ResultT](question: Callable[[], ResultT]) -> ResultT:
-    """Ask the operator without blocking the event loop. Raises click.Abort."""
-    background = get_settings().background_loop
-    return await (background.ask(question) if background else asyncio.to_thread(question))
 
 
 @asynccontextmanager

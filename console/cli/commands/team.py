@@ -18,9 +18,9 @@ from console.change.sharing.sharing import list_team_problems
 from console.change.sharing.work import list_shared_changes
 from console.change.takeover.transfer import Takeover, TakeoverRefused, read_shared_records
 from console.cli.commands.change import open_session
-from console.cli.commands.status import ask_operator
 from console.cli.common.blocking import run_blocking
 from console.cli.common.echo import echo, echo_json
+from console.cli.common.questions import ask_operator
 from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
 from console.cli.output.history_page import lay_out_changes, lay_out_records
 from console.cli.output.page import BLANK_LINE, can_show_page, get_page_width, lay_out_status, print_page
