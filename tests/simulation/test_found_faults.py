@@ -65,6 +65,17 @@ CASES = {
         [Act("move-address", "lb1"), Fault("console link", "db2"), Wait(12), Act("maint", "app1"), FollowCard()],
         "run ready app1",
     ),
+    "the restart of a load balancer applies a hold that it has missed": (
+        Site(members="arbiter", names_members=True, admin_servers=("app1", "app2"), checks_database=True),
+        [
+            Fault("console link", "lb1", duration_s=60),
+            Wait(12),
+            Act("maint", "app1"),
+            Wait(60),
+            Act("restart", "lb1"),
+        ],
+        "done: Restart lb1",
+    ),
     "a drain cannot be written into a broken file": (
         Site(),
         [Fault("broken file", "lb1"), Wait(6), Act("drain", "app3")],

@@ -13,6 +13,8 @@ class CaveatCode(Enum):
     """Clients may meet a fault in the files of a load balancer that no test has found."""
     UNPROVED_START = auto()
     """The plan only checks that the service runs, and not that the node answers."""
+    MISSED_HOLD = auto()
+    """A load balancer stops using a server that was taken out of service elsewhere."""
 
 
 class Caveat(str):

@@ -15,7 +15,7 @@ Promise = Literal[
     "the next step",
     "no internal error",
 ]
-Caveat = Literal["election", "untested file", "unproved start", "left out", "does not last"]
+Caveat = Literal["election", "untested file", "unproved start", "left out", "does not last", "missed hold"]
 
 
 @dataclass(frozen=True)

@@ -91,6 +91,14 @@ def leaves_out_front(change: Change, world: World) -> bool:
     return is_silent and "left out" in change.caveats
 
 
+def list_servers_taken_out_late(change: Change, before: World, after: World) -> set[str]:
+    """Those that an operator took out earlier, and that now lose the clients of a load balancer which had missed it."""
+    if "missed hold" not in change.caveats:
+        return set()
+    withdrawn = (node for node in after.list_nodes("app") if node.name in before.withdrawn_servers)
+    return {node.name for node in withdrawn if not after.has_clients(node)}
+
+
 def _list_dependent_services(change: Change, world: World) -> set[str]:
     is_member = change.target in world.replica_set.members or change.target not in world.nodes
     return {*world.backends, "writes"} if is_member else set(world.backends)

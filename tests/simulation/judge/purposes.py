@@ -4,7 +4,13 @@ from collections.abc import Iterator
 
 from tests.simulation.judge.claims import Change
 from tests.simulation.judge.comparison import Comparison, settle
-from tests.simulation.judge.exceptions import STEADY_REQUESTS_PER_S, cannot_last, leaves_out_front, may_forget_holds
+from tests.simulation.judge.exceptions import (
+    STEADY_REQUESTS_PER_S,
+    cannot_last,
+    leaves_out_front,
+    list_servers_taken_out_late,
+    may_forget_holds,
+)
 from tests.simulation.world.balancers import Balancer, Entry
 from tests.simulation.world.external_balancer import EXTERNAL_NAME
 from tests.simulation.world.machines import Node
@@ -157,8 +163,11 @@ def describe_side_effect(change: Change, world: World, comparison: Comparison) -
         own.clear()
     if own_balancers and (change.action == "reload" or len(_list_managed_balancers(comparison.before)) < 2):
         own |= {node.name for node in world.list_nodes("app")}  # without a peer, its file decides about the servers
+    taken_out = list_servers_taken_out_late(change, comparison.before, with_plan)
     for name in () if change.action == "force-reconfigure" else sorted(world.nodes.keys() - own):
         state, former = read_state(name, with_plan), read_state(name, without_plan)
+        if name in taken_out:
+            state = {SERVICE_STATE: state[SERVICE_STATE]}
         if changed := [key for key in state if state[key] != former.get(key, state[key])]:
             return f"for {name}, {changed[0]} has changed from {former[changed[0]]} to {state[changed[0]]}"
     return ""

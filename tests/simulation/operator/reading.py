@@ -11,6 +11,7 @@ CAVEAT_BY_CODE: dict[CaveatCode, claims.Caveat] = {
     CaveatCode.ELECTION: "election",
     CaveatCode.UNTESTED_FILE: "untested file",
     CaveatCode.UNPROVED_START: "unproved start",
+    CaveatCode.MISSED_HOLD: "missed hold",
 }
 
 
