@@ -47,6 +47,8 @@ class Confirmation(Immutable):
     """Whether `--deadline` was given, perhaps with its default value."""
     is_repair: bool = False
     """Whether a runbook runs the plan to end a fault of its servers, so that failing requests do not stop it."""
+    is_in_runbook: bool = False
+    """Whether the plan is one change of a runbook, whose other changes its rollback does not touch."""
 
 
 class RunRefused(Exception):

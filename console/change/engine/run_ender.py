@@ -1,6 +1,6 @@
 """Ends a run after a signal: it reads what ending.py must know, does what that chooses, and describes the result."""
 
-from collections.abc import Container
+from collections.abc import Container, Iterator
 from functools import reduce
 
 from msgspec.structs import replace
@@ -22,7 +22,7 @@ from console.change.values.events import EventKind, join_sentences
 from console.change.values.plan import Plan
 from console.cluster.repair.own_faults import find_own_fault
 from console.cluster.routing.virtual_addresses import find_failover_status
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Admin, Snapshot
 
 CHECK_CLUSTER_HINT = "Check the cluster before any other change"
 RunResult = tuple[Outcome, str]
@@ -138,11 +138,19 @@ class RunEnder:
         if report.has_problems:
             return Outcome.UNKNOWN, join_sentences(f"{reason}; {report.describe()}", CHECK_CLUSTER_HINT)
         summary = "No changes were made"
-        if report.has_attempts:
+        if report.has_attempts and self._run.confirmation.is_in_runbook:
+            summary = "; ".join(["Rolled back only this change", *report.leftovers, *self._describe_target()])
+        elif report.has_attempts:
             summary = f"Rolled back; {report.describe_leftovers()}"
         elif last and self._run.plan.steps[last - 1].op.moves_primary:  # the attempt itself can have cut writes off
             summary = "The Primary was not moved"
         return Outcome.FAILED, join_sentences(reason, summary)
+
+    def _describe_target(self) -> Iterator[str]:
+        """Yield that the target is a server which stays out, as an earlier stage has left it."""
+        server = self._cluster.poller.snapshot().find_app_server(self._run.plan.target)
+        if server and server.entries and Admin.READY not in server.admin_states:
+            yield f"{server.name} stays out of service"
 
     async def _roll_back_and_measure(self, last: int, reason: str) -> RunResult:
         result = await self._fail(last, reason, last)

@@ -734,7 +734,7 @@ class StageRunner:
             await self._context.record(events.StageMeasured(stage=task.key, message=run.drill_summary))
 
     def _start(self, plan: Plan, resume_id: str, undo_id: str, confirmation: Confirmation) -> Run:
-        confirmation = replace(confirmation, is_repair=self._is_repair(plan, undo_id))
+        confirmation = replace(confirmation, is_repair=self._is_repair(plan, undo_id), is_in_runbook=True)
         if undo_id:
             return self._session.undo(undo_id, confirmation, plan)
         if resume_id:
