@@ -24,6 +24,7 @@ from console.session import Session
 from tests.change.action_cases import read_all
 from tests.change.runbook.commands import COMMAND_S, INSTALL, SimulatedHosts, simulate_hosts
 from tests.change.runbook.operator import Says, begun, followed, told
+from tests.change.runbook.shared_machines import open_site
 from tests.change.sharing.colleagues import CLUSTER, collect_kills, open_console, take_over
 from tests.memory import world
 
@@ -344,6 +345,16 @@ async def test_a_command_is_not_safe_while_clients_may_reach_its_server(
         after = ann.plan_on_snapshot(snapshot, before.plan.action, "app1", before.plan.parameters)
     assert (before.plan.impact.grade, after.impact.grade) == (SafetyGrade.SAFE, SafetyGrade.DEGRADED)
     assert after.impact.is_worse_than(replace(after.impact, exposed_nodes=("db1",)))
+
+
+async def test_the_risk_of_a_command_explains_another_role_of_its_machine(
+    tmp_path: Path, hosts: SimulatedHosts
+) -> None:
+    runbook = Runbook.decode("t", ONE_COMMAND + 'on = "app3"', Path("t.toml"))
+    set_state("app3", Admin.MAINT)
+    async with open_site(tmp_path) as ann:
+        [stage] = await ann.read_and_dry_run(runbook, {})
+    assert "db3 (member) is in service on the same machine, and" in stage.plan.impact.summary
 
 
 async def test_the_dry_run_expects_the_sessions_to_end_before_the_command(

@@ -26,7 +26,7 @@ from console.cluster.replication.reachability import is_seen_up
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.commands import CommandHost
-from console.cluster.snapshot.machines import find_machine, get_machine_name
+from console.cluster.snapshot.machines import describe_node, find_machine, get_machine_name
 from console.cluster.snapshot.questions import CommandHostQuestion
 from console.ports.protocols.commands import Command, find_shell_text
 
@@ -157,10 +157,15 @@ def _make_steps(command: Command, place: str, rollback: str, boot_id: str) -> tu
 def _list_risks(snapshot: Snapshot, target: str) -> Iterator[Risk]:
     """The risk of a command on a machine that may have clients (rule 1)."""
     unforeseen = "the console cannot foresee what this command does"
-    if find_machine(snapshot.nodes, target) is None:
+    machine = find_machine(snapshot.nodes, target)
+    if machine is None:
         yield Risk(RiskKind.CLIENT_HARM, unforeseen)
     elif names := list_nodes_in_service(snapshot, target):
-        in_service = f"{join_names(names)} {inflect(len(names), 'is', 'are')} in service"
+        labels = [
+            node.name if node.name == target else describe_node(node) for node in machine.nodes if node.name in names
+        ]
+        place = "" if names == [target] else " on the same machine"
+        in_service = f"{join_names(labels)} {inflect(len(names), 'is', 'are')} in service{place}"
         yield Risk(RiskKind.CLIENT_HARM, f"{in_service}, and {unforeseen}", exposed_nodes=tuple(names))
 
 
