@@ -229,6 +229,8 @@ class SizeView(Immutable, kw_only=True):
     """The file from which the node is created again, if any. A resize is refused until that file has the new size."""
     subject: str = ""
     """The name of the unit or container that has this size; empty for a whole machine."""
+    new_limit_files: tuple[tuple[str, str], ...] = ()
+    """The fields of `size` whose first change creates a file that cannot be removed, each with its path."""
 
 
 class SpareView(Immutable, kw_only=True):

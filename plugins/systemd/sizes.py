@@ -21,6 +21,7 @@ from plugins._shared.host.sudo import SudoCommand, escape_regex
 from .units import UnitSettings, read_properties
 
 LIMIT_PROPERTIES = ("LoadState", "ActiveState", "ControlGroup", "MainPID", "MemoryMax", "CPUQuotaPerSecUSec")
+PROPERTY_BY_FIELD = {"memory_bytes": "MemoryMax", "cpus": "CPUQuota"}
 UNLIMITED_VALUE = "infinity"
 SECONDS_PER_UNIT = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "min": 60.0}
 """The parts of a systemd time span, such as `1min 30s`."""
@@ -59,7 +60,8 @@ class SystemdResizer:
         live = self._settings.live
         try:
             unit, self._host_size = await run_together(
-                read_properties(self._commands, self._unit, LIMIT_PROPERTIES), read_host_size(self._commands)
+                read_properties(self._commands, self._unit, LIMIT_PROPERTIES, ("Id", "DropInPaths")),
+                read_host_size(self._commands),
             )
             if unit["ActiveState"] == "active" and unit["ControlGroup"]:
                 usage = await self._meter.read(unit["ControlGroup"])
@@ -71,7 +73,15 @@ class SystemdResizer:
             forbidden = await self._commands.find_sudo_problem([self._make_argv(size)], self._args_pattern)
         except (ReadError, ValueError) as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
-        return replace(usage.to_view(node, self._host_size, live=live, forbidden=forbidden or ""), subject=self._unit)
+        view = usage.to_view(node, self._host_size, live=live, forbidden=forbidden or "")
+        # Only `systemctl revert` removes a drop-in, together with all that an administrator has written.
+        unit_id = unit.get("Id", self._unit)
+        paths = ((field, self._get_drop_in_path(unit_id, name)) for field, name in PROPERTY_BY_FIELD.items())
+        new_files = tuple((field, path) for field, path in paths if path not in unit.get("DropInPaths", "").split())
+        return replace(view, subject=self._unit, new_limit_files=new_files)
+
+    def _get_drop_in_path(self, unit: str, name: str) -> str:
+        return f"{DROP_IN_DIR if self._settings.persistent else RUNTIME_DROP_IN_DIR}/{unit}.d/50-{name}.conf"
 
     async def resize(self, size: Size) -> None:
         """Change the size. Raises Refused with the error of systemd, or if the size was not saved; or Unclear."""
@@ -90,10 +100,9 @@ class SystemdResizer:
 
     async def _check_saved(self, unit: str, size: Size) -> str | None:
         """Why the new size was not saved; None: it was. Raises Unclear."""
-        folder = f"{DROP_IN_DIR if self._settings.persistent else RUNTIME_DROP_IN_DIR}/{unit}.d"
         for limit in self._format_limits(size):
             name, _, value = limit.partition("=")
-            path = f"{folder}/50-{name}.conf"
+            path = self._get_drop_in_path(unit, name)
             try:
                 lines = (await self._commands.read(["cat", path], statuses=(0, 1))).splitlines()
             except ReadError as problem:

@@ -204,6 +204,7 @@ def _with_size(node: Node, seen: Observation[SizeView] | None, now_s: float, lim
         resize_notes=view.notes,
         size_definition=view.definition,
         irremovable_limits=view.irremovable_limits,
+        new_limit_files=view.new_limit_files,
         resize_denial_reason=view.forbidden,
         service_memory_bytes=in_use_bytes,
     )

@@ -154,6 +154,8 @@ class Node(WithReasons, kw_only=True):
     size_definition: SizeDefinition | None = None
     irremovable_limits: tuple[str, ...] = ()
     """The fields of `size` that have no limit now, if a limit can later be changed but not removed."""
+    new_limit_files: tuple[tuple[str, str], ...] = ()
+    """The fields of `size` whose first change creates a file that cannot be removed, each with its path."""
     service_memory_bytes: Uncompared[int | None] = None
     age_s: Uncompared[float | None] = None
     machine: str = ""

@@ -60,6 +60,7 @@ class Systemd(ReplayHost):
             "ActiveExitTimestampMonotonic": self.exited_us,
             "ActiveEnterTimestampMonotonic": self.started_us,
             "MainPID": "4711",
+            "DropInPaths": " ".join(path for path in self.files if f"/{UNIT}.d/" in path),
             "MemoryMax": self.memory,
             "CPUQuotaPerSecUSec": quota if self.quota_us else "infinity",
             **self.boot_properties,

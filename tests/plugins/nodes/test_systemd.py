@@ -166,6 +166,14 @@ async def test_a_size_that_is_not_for_good_says_so_in_its_command() -> None:
     )
 
 
+async def test_the_drop_ins_that_a_resize_would_create_are_known() -> None:
+    sized = size(Systemd())
+    assert len((await sized.look()).new_limit_files) == 2
+    await sized.resize(Size(memory_bytes=GIB))
+    path = "/etc/systemd/system.control/mongod.service.d/50-CPUQuota.conf"
+    assert (await sized.look()).new_limit_files == (("cpus", path),)
+
+
 async def test_the_whole_host_is_no_limit() -> None:
     sized = size(Systemd())
     whole = (await sized.look()).most

@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.base.values.abridged import Abridged
 from console.base.values.bytesize import ByteSize, format_bytes, format_exact_bytes
-from console.base.values.text import join_names
+from console.base.values.text import inflect, join_names
 from console.change.actions.members.elections import plan_elections
 from console.change.actions.nodes import service
 from console.change.actions.nodes.checks import check_resume, check_stop
@@ -319,8 +319,12 @@ def _describe_leftover(node: Node, wanted: Size) -> str:
     """Return what a rollback leaves changed; empty if it is exact.
 
     A rollback cannot remove the first limit of a container, and sets it to the size of the host instead.
+    Nor can it remove a drop-in of systemd, which then overrules a limit that is later written into the unit.
     """
     before = (node.size or Size()).only(wanted).known
+    if paths := [path for name, path in node.new_limit_files if name in before]:
+        verb = inflect(len(paths), "overrules", "overrule")
+        return f"{node.name} has its former size, but keeps {join_names(paths)}, which {verb} its unit file"
     limit = format_size(Size(**{name: before[name] for name in node.irremovable_limits if name in before}))
     if not limit:
         return ""

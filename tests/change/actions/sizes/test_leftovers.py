@@ -34,3 +34,21 @@ async def test_a_first_limit_remains_after_a_rollback(tmp_path: Path, monkeypatc
         rollback = session.undo(run.id, Confirmation("a test", typed_text="db2"))
         assert await rollback.wait() is Outcome.DONE
         assert "rolled back; db2 keeps a limit of" in rollback.events[-1].message
+
+
+async def test_a_new_drop_in_remains_after_a_rollback(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    look = MemoryNodeResizer.look
+
+    async def look_at_unit(resizer: MemoryNodeResizer) -> SizeView:
+        return replace(await look(resizer), new_limit_files=(("cpus", "/etc/50-CPUQuota.conf"),), live=False)
+
+    monkeypatch.setattr(MemoryNodeResizer, "look", look_at_unit)
+    async with memory_session(tmp_path) as (session, _):
+        assert "CPUQuota" not in " ".join((await make_plan(session, "resize", "db2", memory="3GiB")).notes)
+        run = start_confirmed(session, await make_plan(session, "resize", "db2", cpus="0.5"))
+        async for event in run.follow():
+            if event.step == 2:
+                run.stop("a test")
+        rollback = session.undo(run.id, Confirmation("a test", typed_text="db2"))
+        assert await rollback.wait() is Outcome.DONE
+    assert "rolled back; db2 has its former size, but keeps /etc/50-CPUQuota.conf" in rollback.events[-1].message
