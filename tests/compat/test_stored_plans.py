@@ -92,7 +92,8 @@ def test_every_op_and_proof_has_a_fixed_name() -> None:
     classes = {kind for module in modules for kind in vars(module).values() if isinstance(kind, type)}
     own = {kind for kind in classes if issubclass(kind, Immutable) and kind.__module__.startswith("console.change.")}
     own = {kind for kind in own if hasattr(kind, "apply") or hasattr(kind, "evaluate")}
-    tagged = {kind for tag, kind in (*OPERATIONS.items(), *PROOFS.items()) if tag}
+    indexes = index_classes_by_tag(Operation), index_classes_by_tag(Proof)  # with the modules imported just now
+    tagged = {kind for index in indexes for tag, kind in index.items() if tag}
     assert own == tagged, "each needs the base class Operation or Proof, and a `tag` of its own"
 
 

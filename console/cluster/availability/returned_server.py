@@ -8,6 +8,7 @@
 5. Its 4xx answers and redirects have failed if refusals.py says so. Until that is decided, it has not passed.
 6. It has passed when it has served enough requests, and its other outcomes are few, or are refusals that its peers
    have as well. Requests that stay open only on this server may hang, so it has not passed while it has them.
+7. Its requests still count when its health check has taken it out, because that check would let it in again.
 
 Example: after `ready app2`, app2 fails 4 of 4 requests and the others none of 9, so app2 fails its clients. If the
 others fail all 9 too, it does not, by rule 2.
@@ -17,6 +18,7 @@ from enum import Enum, auto
 
 from console.base.values.immutable import Immutable
 from console.cluster.availability.backlog import MIN_HANGING_SHARE, has_most_open_requests
+from console.cluster.availability.meter import is_out_by_check
 from console.cluster.availability.proved_service import count_since, index_entries
 from console.cluster.availability.regression import ServiceOutcomes, list_regressions, list_worse_outcomes
 from console.cluster.snapshot import PoolMember, Snapshot, Symptom, Traffic
@@ -102,7 +104,8 @@ class ReturnedServer(Immutable, kw_only=True):
 
     def describe_failure(self, snapshot: Snapshot) -> str | None:
         """Why clients would be served better without it; None if they would not."""
-        entries = self._list_entries(snapshot)
+        server = snapshot.find_app_server(self.name)
+        entries = [entry for entry in server.entries if entry.serving or is_out_by_check(entry)] if server else []
         backends = {(entry.balancer, entry.backend) for entry in entries}
         peers = self._list_peers(snapshot, entries)
         own = self._count(entries)
@@ -124,6 +127,8 @@ class ReturnedServer(Immutable, kw_only=True):
             return f"{self.name} {verb} requests: {own.failed} of its {own.answered} have failed"
         if symptom is Symptom.ERRORS:
             return f"{self.name} has failed {own.failed} of its {own.answered} requests"
+        if symptom is Symptom.WAITING and not any(entry.serving for entry in entries):
+            return f"{self.name} keeps requests waiting, and fails its health check"
         # A few retries or open requests are normal, so the usual rules for symptoms must confirm them.
         return outcomes.faults.get(self.name) if symptom or self._may_hang(snapshot, entries) else None
 

@@ -59,3 +59,14 @@ def test_unanswered_requests_speak_against_it_unless_its_peers_have_them_too(
     after_timeouts = site.run(45)[-1]
     assert server.count_requests(after_timeouts).failed > 0
     assert server.shares_errors(after_timeouts) is not is_in_doubt
+
+
+def test_a_server_that_hangs_has_failed_also_after_its_health_check_has_taken_it_out() -> None:
+    site = Site()
+    site.drained = {"app2"}
+    server = ReturnedServer(name="app2", before=site.run(30)[-1])
+    site.drained = set()
+    site.answers["app2"] = (504, 30.0)
+    site.run(2)
+    site.down = {"app2"}
+    assert server.describe_failure(site.run(1)[-1]) == "app2 keeps requests waiting, and fails its health check"
