@@ -1380,3 +1380,10 @@ def test_a_run_that_changes_a_removed_load_balancer_is_refused_with_a_way_on(rol
     story = play_after_removal_of_a_balancer(Recover(rolls_back=rolls_back))
     assert "the run changes lb1, which the cluster file no longer has" in story
     assert "watchkeeper journal close" in story
+
+
+def test_a_result_does_not_say_that_none_failed_while_refusals_are_undecided() -> None:
+    site = Site(members="remote", shares_machines=True, checks_database=True, has_ordinary_refusals=True)
+    timeline = play(Scenario(site, [Fault("refusals", "app3", after_steps=5), FollowRunbook("rolling-restart")]))
+    assert timeline.violation is None, "\n".join(timeline.story)
+    assert "service got worse meanwhile" in "\n".join(timeline.story)

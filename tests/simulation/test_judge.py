@@ -16,6 +16,7 @@ from tests.simulation.judge.changes import judge_done, judge_safe
 from tests.simulation.judge.claims import Caveat, Change
 from tests.simulation.judge.comparison import Comparison
 from tests.simulation.judge.exceptions import (
+    CORRECTED_SUDO_SENTENCE,
     HANGING_SERVER_SENTENCE,
     HIDDEN_FAULTS,
     HIDDEN_FAULTS_PAGE,
@@ -143,6 +144,7 @@ def test_a_rollback_must_report_its_outage(reports_failure: bool) -> None:
 @pytest.mark.parametrize(
     "sentence",
     [
+        CORRECTED_SUDO_SENTENCE,
         HANGING_SERVER_SENTENCE,
         HIDDEN_FAULTS_SENTENCE,
         RECOVERED_SERVER_SENTENCE,

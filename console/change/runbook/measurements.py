@@ -98,8 +98,9 @@ def count_requests(states: Sequence[ClusterState | None]) -> ClientImpact:
 def add_requests(impacts: Sequence[ClientImpact]) -> ClientImpact:
     """The requests and probes of successive periods, and what they do not include."""
     counts = [impact.requests for impact in impacts if impact.requests]
+    total = sum(counts, Traffic())
     return ClientImpact(
-        requests=sum(counts, Traffic()) if counts else None,
+        requests=replace(total, has_undecided_refusals=counts[-1].has_undecided_refusals) if counts else None,
         missing_data_notes=tuple(sorted({note for impact in impacts for note in impact.missing_data_notes})),
         probes=sum((impact.probes for impact in impacts), Traffic()),
     )
@@ -113,9 +114,10 @@ def _describe_counts(states: Sequence[ClusterState | None]) -> str:
         return missing or "not measured"
     total = impact.requests or Traffic()
     figures = f"{total.failed} of {total.answered} requests failed" if total.answered else "no requests"
-    if total.waiting:  # they may yet fail
+    waiting = f"{total.waiting} still waiting" if total.waiting else None
+    if possible_failures := list(filter(None, (total.describe_undecided(), waiting))):
         answered = figures if total.failed else f"{pluralize(total.answered, 'request')} got an answer"
-        figures = f"{answered}, {total.waiting} still waiting"
+        figures = ", ".join((answered, *possible_failures))
     figures = add_probe_failures(figures, total, probes)
     return "; ".join(filter(None, (figures, f"{total.delayed} waited" if total.delayed else "", missing)))
 

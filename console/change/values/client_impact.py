@@ -9,6 +9,7 @@ from console.base.values.duration import format_rounded_duration, format_short_d
 from console.base.values.immutable import Immutable
 from console.base.values.text import join_names, pluralize
 from console.cluster.availability.backlog import count_open
+from console.cluster.availability.requests import has_undecided_refusals
 from console.cluster.availability.returned_server import MIN_OPEN_REQUESTS
 from console.cluster.routing.virtual_addresses import list_virtual_addresses
 from console.cluster.snapshot import Balancer, Health, PoolMember, Snapshot, Traffic
@@ -35,6 +36,7 @@ class ServiceReading(Immutable, kw_only=True):
     """The requests that wait unusually long. They are not in `totals` yet."""
     left_open_count: int = 0
     """The requests that are open on servers which get no new ones."""
+    has_undecided_refusals: bool = False
 
     def count_waiting(self, earlier_count: int) -> int:
         """The requests that wait now, if so many did at the reading before.
@@ -207,6 +209,7 @@ def read_service(snapshot: Snapshot) -> ServiceReading:
         },
         waiting_count=max(snapshot.availability.requests.traffic.waiting, sum(map(_count_stranded, closed))),
         left_open_count=sum(map(count_open, closed)),
+        has_undecided_refusals=has_undecided_refusals(snapshot),
     )
 
 
@@ -234,8 +237,9 @@ def _explain_missing_counters(balancer: Balancer) -> str:
 def compare_readings(before: ServiceReading, after: ServiceReading) -> ClientImpact:
     """What clients got between two readings of the same console."""
     notes = {*before.missing_data_notes, *after.missing_data_notes, *_describe_moves(before, after)}
+    requests = after.totals.count_since(before.totals) if before.totals and after.totals else None
     return ClientImpact(
-        requests=after.totals.count_since(before.totals) if before.totals and after.totals else None,
+        requests=requests and replace(requests, has_undecided_refusals=after.has_undecided_refusals),
         missing_data_notes=tuple(sorted(notes)),
         election=find_primary_change(before, after),
         probes=Traffic(

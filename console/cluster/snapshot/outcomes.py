@@ -1,6 +1,6 @@
 """What became of requests or writes: one value for a server, a backend, a frontend or the replica set."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from enum import StrEnum
 from operator import attrgetter, sub
 from typing import Any
@@ -180,18 +180,32 @@ class Traffic(Immutable, kw_only=True):
         redirects = max(0, earlier.redirected - self.redirected)
         return self - earlier.fail_refusals(refusals, redirects)
 
+    def describe_undecided(self) -> str | None:
+        """The clause on refusals and redirects that may yet turn out to be failures; None if there are none."""
+        count = self.refused + self.redirected
+        if not (self.has_undecided_refusals and count):
+            return None
+        return f"{count} were refused or redirected and may have failed"
+
+    def _describe_usual_refusals(self) -> Iterator[str]:
+        if self.refused + self.redirected > self.answered / 2:
+            yield f"{self.refused + self.redirected} were refused or redirected"
+        elif self.refused >= max(MIN_NAMED_REFUSALS, MIN_NAMED_REFUSAL_SHARE * self.answered):
+            yield f"{self.refused} got a 4xx answer"
+
     def describe(self, *, has_uncounted_failures: bool = False) -> str:
         """What clients got: `3 of 206 requests failed, 114 waited up to 11.7 s`."""
         total = pluralize(self.answered, "request")
         none_failed = inflect(self.answered, "the only request did not fail", f"none of {total} failed")
-        without_failure = f"{total} got an answer" if has_uncounted_failures else none_failed
+        undecided = self.describe_undecided()
+        without_failure = f"{total} got an answer" if has_uncounted_failures or undecided else none_failed
         parts = [f"{self.failed} of {total} failed" if self.failed else without_failure]
         if self.turned_away:
             parts[0] += f" ({self.turned_away} refused or redirected)"
-        elif self.refused + self.redirected > self.answered / 2:
-            parts.append(f"{self.refused + self.redirected} were refused or redirected")
-        elif self.refused >= max(MIN_NAMED_REFUSALS, MIN_NAMED_REFUSAL_SHARE * self.answered):
-            parts.append(f"{self.refused} got a 4xx answer")
+        if undecided:
+            parts.append(undecided)
+        elif not self.turned_away:
+            parts += self._describe_usual_refusals()
         if self.delayed:
             longest = f" up to {format_measured_duration(self.longest_wait_s)}" if self.longest_wait_s else ""
             parts.append(f"{self.delayed} waited{longest}")

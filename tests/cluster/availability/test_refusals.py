@@ -236,3 +236,8 @@ def test_a_few_usual_refusals_are_no_fault_after_restarts(weights: tuple[int, ..
 def test_a_result_names_the_usual_refusals() -> None:
     assert Traffic(succeeded=1095, refused=54).describe() == "none of 1095 requests failed, 54 got a 4xx answer"
     assert Traffic(succeeded=1095, refused=5).describe() == "none of 1095 requests failed"
+
+
+def test_a_result_says_that_undecided_refusals_may_have_failed() -> None:
+    text = Traffic(succeeded=90, refused=25, has_undecided_refusals=True).describe()
+    assert text == "90 requests got an answer, 25 were refused or redirected and may have failed"

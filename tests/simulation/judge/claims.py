@@ -40,6 +40,8 @@ class Count:
 
     answered: int
     failed: int
+    undecided: int = 0
+    """The requests of which the result says that they may have failed."""
 
 
 @dataclass(frozen=True)

@@ -26,9 +26,10 @@ def judge_count(
     during = get_tally(max(period.first_step_s, period.last_step_s - READING_DELAY_S)) - get_tally(period.first_step_s)
     if around.uncounted_tick_count:
         return
+    least_failed = max(0, during.failed - during.failed_test_count - count.undecided)
     comparisons = (
         ("requests", count.answered, during.answered - during.test_count, around.answered),
-        ("failed requests", count.failed, during.failed - during.failed_test_count, around.failed),
+        ("failed requests", count.failed, least_failed, around.failed),
     )
     for noun, reported, least, most in comparisons:
         if not least - _find_tolerance(least) <= reported <= most + _find_tolerance(most):

@@ -180,6 +180,15 @@ def hide_untried_faults(world: World) -> World:
     return apparent
 
 
+CORRECTED_SUDO_SENTENCE = "After such a failure, the card does not notice by itself that you have corrected a sudo rule"
+"""It is on HIDDEN_FAULTS_PAGE too."""
+
+
+def has_unseen_correction(world: World, name: str) -> bool:
+    """Whether sudo has refused the console a command on this node's machine, so that only a new run shows a change."""
+    return world.nodes[name].machine.has_refused_command
+
+
 RECOVERED_SERVER_SENTENCE = (
     "The restart of a failed server stays SAFE for a few seconds after it has recovered, until its checks pass again"
 )

@@ -10,6 +10,7 @@ from console.cluster.verdict.next_step import suggest_next_step
 from console.presentation.card import list_causes, present_card
 from tests.simulation.judge.claims import Violation
 from tests.simulation.judge.exceptions import (
+    has_unseen_correction,
     hide_untried_faults,
     is_front_unseen,
     list_hidden_nodes,
@@ -110,6 +111,8 @@ async def _find_other_remedy(desk: Desk, step: NextStep, excused: set[str]) -> t
         if is_quicker((step.action, step.target), (action, target), world):
             continue
         if action == "restart" and may_wait_for_former_primary(world, target):
+            continue
+        if step.repair and step.repair.instruction and has_unseen_correction(world, target):
             continue
         if not isinstance(await desk.read_plan(action, target, {}), str):
             return (action, target) if desk.timeline.changed_s == changed_s else None

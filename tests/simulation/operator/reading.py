@@ -31,7 +31,8 @@ def read_change(plan: Plan, earlier_caveats: tuple[claims.Caveat, ...], *, is_ne
 
 
 def read_count(requests: Traffic) -> claims.Count:
-    return claims.Count(requests.answered, requests.failed)
+    undecided = requests.refused + requests.redirected if requests.describe_undecided() else 0
+    return claims.Count(requests.answered, requests.failed, undecided)
 
 
 def is_called_safe(plan: Plan) -> bool:
