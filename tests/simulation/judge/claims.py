@@ -29,6 +29,8 @@ class Change:
     """The exceptions that it names, each as often as it does."""
     parameters: Mapping[str, object] = field(default_factory=dict)
     is_next_step: bool = False
+    earlier_caveats: tuple[Caveat, ...] = ()
+    """The part of `caveats` from the run that it resumes or rolls back."""
 
     def __str__(self) -> str:
         return f"{self.action} {self.target}"

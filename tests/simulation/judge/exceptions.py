@@ -141,8 +141,12 @@ HIDDEN_FAULTS = (
 
 
 def cannot_last(change: Change, balancer: Node) -> bool:
-    """No line can be written into a file that fails its test. The plan must say so, and must not be called safe."""
-    return balancer.process.has_broken_file and "does not last" in change.caveats and change.grade != "safe"
+    """No line can be written into a file that fails its test. The plan must say so, and must not be called safe.
+
+    A resumed run keeps its steps and its grade, although the file may be repaired by then.
+    """
+    caveats = change.caveats if balancer.process.has_broken_file else change.earlier_caveats
+    return "does not last" in caveats and change.grade != "safe"
 
 
 def list_hidden_nodes(world: World, change: Change | None = None) -> set[str]:

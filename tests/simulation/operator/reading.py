@@ -27,7 +27,8 @@ def read_change(plan: Plan, earlier_caveats: tuple[claims.Caveat, ...], *, is_ne
         caveats.append("does not last")
     worse = "unsafe" if plan.impact.grade == "unsafe" else "degraded"
     grade = "safe" if is_called_safe(plan) else worse
-    return claims.Change(plan.action, plan.target, grade, (*earlier_caveats, *caveats), plan.parameters, is_next_step)
+    all_caveats = (*earlier_caveats, *caveats)
+    return claims.Change(plan.action, plan.target, grade, all_caveats, plan.parameters, is_next_step, earlier_caveats)
 
 
 def read_count(requests: Traffic) -> claims.Count:
