@@ -14,7 +14,7 @@ from console.change.runbook.progress import read_change_records
 from console.change.runbook.rollback import list_rollbacks
 from console.change.runbook.rollback_result import RollbackResult, describe_machines, judge_rollback
 from console.change.runbook.tiers import describe_missed_targets
-from console.change.runbook.trial import READ_INTERVAL_S, ServerTrials
+from console.change.runbook.trial import READ_INTERVAL_S, UNDECIDED_REFUSALS_REASON, ServerTrials
 from console.change.runbook.work_conditions import list_unchecked_stages
 
 
@@ -77,6 +77,8 @@ class RunbookEnding:
         files = list_differing_files(progress, self._context.session.snapshot)
         reasons = tuple(filter(None, (skipped, missed, *files, *self._trials.describe_doubts().values())))
         reasons += tuple(progress.machines.list_doubts())
+        if self._trials.has_lasting_doubt:
+            reasons += (f"Not proved: {UNDECIDED_REFUSALS_REASON}",)
         notes += tuple(progress.machines.list_notes())
         if unchecked := [*progress.machines.list_unchecked(), *list_unchecked_stages(progress)]:
             notes += (f"Not checked: {'; '.join(unchecked)}",)

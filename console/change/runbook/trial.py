@@ -7,6 +7,7 @@
 5. The servers come from the journal. So a resumed run tries them all again, because hours may have passed.
 6. While majority writes wait for a stopped member, errors say nothing about a server. A wait would prolong them.
 7. Errors that are too few for one period are added up, and compared with the servers that the run has not changed.
+8. Refusals that stay undecided for long stop the run, or leave it incomplete. They would later count as usual.
 
 In `cluster/availability`, returned_server.py says what the requests of a period show, and rare_errors.py has rule 7.
 failed_trial.py acts on a failure.
@@ -17,6 +18,7 @@ Example: app1 has returned and served. During the drain of app2 it fails 9 of 30
 import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
+from math import inf
 
 from console.base.system.waiting import wait_until
 from console.base.values.text import inflect, join_names
@@ -26,6 +28,7 @@ from console.change.runbook.error import StageError
 from console.change.runbook.operator import StageTask, find_task
 from console.cluster.availability.rare_errors import RareErrorDetector
 from console.cluster.availability.regression import ServiceOutcomes
+from console.cluster.availability.requests import has_undecided_refusals
 from console.cluster.availability.returned_server import FULL_TRIAL_REQUESTS, MIN_TRIAL_REQUESTS, ReturnedServer, Trial
 from console.cluster.replication.arbiters import is_stopped_beside_arbiter
 from console.cluster.snapshot import Admin, AppServer, Snapshot
@@ -41,6 +44,13 @@ MAX_QUIET_WAIT_S = 30.0
 """The longest wait for a server's requests on a site that has few, or whose clients stick to its peers (rule 4)."""
 MAX_DOUBT_WAIT_S = 60.0
 """The longest wait for a server whose answers show neither that it serves nor that it fails."""
+LASTING_DOUBT_S = 45.0
+"""The time from which undecided refusals are no burst (rule 8)."""
+MAX_DOUBT_PAUSE_S = 5.0
+UNDECIDED_REFUSALS_REASON = (
+    "the changed servers refuse more requests than the site did before; their access logs show whether those come "
+    "from your users or from a scanner"
+)
 
 
 @dataclass
@@ -92,6 +102,11 @@ class ServerTrials:
     def __init__(self, context: RunbookContext) -> None:
         self.failures: dict[str, str] = {}
         """How each server fails its clients, until the run has acted on that."""
+        self.has_lasting_doubt = False
+        """Whether refusals have stayed undecided for long (rule 8)."""
+        self._is_lasting_doubt_shown = False
+        self._doubt_began_s = -inf
+        self._doubt_seen_s = -inf
         self._context = context
         self._trials: dict[str, _Trial] = {}
         self._changing_server = ""
@@ -117,6 +132,7 @@ class ServerTrials:
         names = [server.name for server in self._list_servers(snapshot) if _gets_clients(server)]
         earlier = self._trials
         self._trials = {name: earlier.get(name) or _Trial(ReturnedServer(name=name, before=snapshot)) for name in names}
+        self._follow_refusals(snapshot)
         for name, trial in self._trials.items():
             if name in self.failures or name in self._accepted_names:
                 continue
@@ -133,12 +149,24 @@ class ServerTrials:
                 if trial.is_suspect or trial.period.count_requests(snapshot).answered >= PERIOD_REQUESTS:
                     trial.begin_period(snapshot, is_suspect=False)
 
+    def _follow_refusals(self, snapshot: Snapshot) -> None:
+        """Note if refusals have been undecided for long while a server is on trial (rule 8)."""
+        if not (self._trials and has_undecided_refusals(snapshot)):
+            return
+        now_s = time.monotonic()
+        if now_s - self._doubt_seen_s > MAX_DOUBT_PAUSE_S:
+            self._doubt_began_s = now_s
+        self._doubt_seen_s = now_s
+        self.has_lasting_doubt |= now_s - self._doubt_began_s >= LASTING_DOUBT_S
+
     def has_suspects(self) -> bool:
         """Whether a server on trial fails requests now, whatever the cause."""
         self.judge()
         faults = ServiceOutcomes.from_snapshot(self._context.session.snapshot).faults
         suspects = (name for name, trial in self._trials.items() if trial.is_suspect or faults.get(name))
-        return bool(self.failures) or any(name not in self._accepted_names for name in suspects)
+        return (
+            bool(self.failures) or self.has_lasting_doubt or any(name not in self._accepted_names for name in suspects)
+        )
 
     def list_failing_without_peer(self) -> list[str]:
         """Return the servers on trial that fail requests while no other one is in service."""
@@ -186,6 +214,11 @@ class ServerTrials:
             self._accepted_names |= self._shown_doubts.keys()
         await self.wait_for_results(is_cancelled, own_nodes)
         self.raise_if_failed()
+        if self._is_lasting_doubt_shown:
+            self.has_lasting_doubt = False
+        elif self.has_lasting_doubt:
+            self._is_lasting_doubt_shown = True
+            raise StageError(UNDECIDED_REFUSALS_REASON)
         doubts = {name: text for name, text in self.describe_doubts().items() if name not in own_nodes}
         self._shown_doubts = {name: text for name, text in doubts.items() if self._is_new_doubt(name)}
         if self._shown_doubts:

@@ -2,7 +2,8 @@
 
 One period of its trial has too few errors for a decision, so they are added up since its return.
 
-1. It is compared only with peers that have not been changed, and only while one of these is in service.
+1. It is compared with the peers that have not been changed, or with all if there is no such peer. Only the time counts
+   in which one of them is in service.
 2. It has failed if its errors recur, and it has so many more than those peers that chance does not explain it.
 3. After an error that they do not share, it is undecided until it has served many requests, or some time has passed.
 
@@ -16,7 +17,7 @@ from math import inf
 from console.cluster.availability.proved_service import count_since, index_entries
 from console.cluster.availability.refusal_series import Answers, measure_difference
 from console.cluster.availability.returned_server import ReturnedServer
-from console.cluster.snapshot import PoolMember, Snapshot, Traffic
+from console.cluster.snapshot import AppServer, PoolMember, Snapshot, Traffic
 
 MIN_EVIDENCE = 7.0
 """The evidence that a server fails more than its peers. Chance reaches it in about one comparison in 5,000."""
@@ -29,7 +30,7 @@ MAX_UNDECIDED_S = 30.0
 
 
 class RareErrorDetector:
-    """The errors of one server since its return, and those of its unchanged peers."""
+    """The errors of one server since its return, and those of its peers."""
 
     def __init__(self, server: ReturnedServer) -> None:
         self._name = server.name
@@ -46,8 +47,9 @@ class RareErrorDetector:
         server = snapshot.find_app_server(self._name)
         entries = server.entries if server else ()
         backends = {(entry.balancer, entry.backend) for entry in entries}
-        unchanged = (entry for each in snapshot.app_servers if each.name not in changed for entry in each.entries)
-        peers = [entry for entry in unchanged if (entry.balancer, entry.backend) in backends and not entry.backup]
+        others = [each for each in snapshot.app_servers if each.name != self._name]
+        unchanged = [each for each in others if each.name not in changed]
+        peers = _list_entries(unchanged, backends) or _list_entries(others, backends)
         serving_peers = [entry for entry in peers if entry.serving]
         own = count_since(self._earlier, entries)
         self._has_peers = bool(peers)
@@ -74,10 +76,15 @@ class RareErrorDetector:
             return None
         own = f"{self._own.refused:.0f} of its {self._own.total:.0f} requests"
         peers = f"{self._peers.refused:.0f} of {self._peers.total:.0f}"
-        return f"{self._name} has failed {own}, and the unchanged servers {peers}"
+        return f"{self._name} has failed {own}, and its peers {peers}"
 
     def is_undecided(self, now_s: float) -> bool:
         """Whether it has lately had an error that may be its own (rule 3)."""
         is_recent = self._served_since_error < CLEARING_SUCCESSES and now_s - self._error_s < MAX_UNDECIDED_S
         is_shared = bool(self._peers.refused) and not measure_difference(self._own, self._peers)
         return self._has_peers and is_recent and not is_shared
+
+
+def _list_entries(servers: list[AppServer], backends: Collection[tuple[str, str]]) -> list[PoolMember]:
+    entries = (entry for server in servers for entry in server.entries if not entry.backup)
+    return [entry for entry in entries if (entry.balancer, entry.backend) in backends]

@@ -79,7 +79,6 @@ class RefusalSeries:
         self.evidence = 0.0
         """The evidence for a fault so far. The series has ended if this is 0 after a reading."""
         self.is_fault = False
-        self.refusing_reading_count = 0
         self._first_s = at_s
         self.latest_s = at_s
         """The time of the latest reading with a refusal."""
@@ -98,7 +97,6 @@ class RefusalSeries:
         self.usual_share = min(self.usual_share, usual_share)
         self.answers = self.answers.add(answers)
         if answers.refused:
-            self.refusing_reading_count += 1
             self.latest_s = at_s
         lowest_usual = SENSITIVE_USUAL_SHARE if self.is_sensitive else MIN_USUAL_SHARE
         usual = min(MAX_USUAL_SHARE, max(lowest_usual, self.usual_share))

@@ -16,7 +16,8 @@ Invariant: they have failed if the server's peers, or the site before, get far f
 6. A server that leaves service can no longer show whether its refusals last. If only the time of rule 2 was
    missing at its last reading in service, rule 3 decides at once: taking it out must not hide what its clients got.
 7. On a site with hardly any 4xx answers, a server that an operator has just returned is judged more sensitively: its
-   new release may refuse only the writes. If all servers have been returned like that, rule 4 needs no lost successes.
+   new release may refuse only the writes. If all servers have been returned like that, there is only a doubt, because
+   a scanner that has just arrived looks the same.
 
 Example: after a deployment, app2 answers 5 requests with 403, while the others serve 10. These 5 have failed, and so
 has each later one. If all three answer a client with 401 for two seconds, nothing has failed.
@@ -55,8 +56,8 @@ SERVER_DURATION_LIMITS_S = (2.0, 15.0)
 BACKEND_DURATION_LIMITS_S = (15.0, 30.0)
 MAX_BURST_S = 30.0
 PARTIAL_DURATION_FACTOR = 3
-MIN_REFUSING_READINGS = 6
-"""The readings with refusals that tell a few lasting ones from two bursts."""
+MIN_SHARED_REFUSALS = 2
+"""The refusals of unchanged servers from which those of a returned one are not taken for the fault of its release."""
 DOUBT_DURATION_SHARE = 0.2
 """The share of the time that a fault needs, from which requests are no longer reported as succeeding."""
 MAX_BACKGROUND_REFUSALS_PER_S = 5.0
@@ -151,6 +152,12 @@ class RefusalJudge:
         self._longest_burst_s = dict.fromkeys(Measure, 0.0)
         self._read_s = at_s
         self._is_probe_refused = False
+        self._unchanged = Answers()
+        """The answers of the servers that were not made ready lately, since another one was."""
+
+    @property
+    def _do_unchanged_servers_refuse(self) -> bool:
+        return self._unchanged.refused >= MIN_SHARED_REFUSALS and self._unchanged.share >= MIN_USUAL_SHARE / 2
 
     def has_fault(self, server: str) -> bool:
         """Whether its refusals have failed, and it has not been seen to serve again."""
@@ -181,6 +188,7 @@ class RefusalJudge:
         self._suspects = {name: self._suspects.get(name) or _Suspect() for name in self._entries}
         self._fade(at_s - self._read_s)
         usual_share = (self._usual.refused + 0.5) / (self._usual.total + 1)
+        self._count_unchanged(readings, at_s)
         totals = {}
         for reading in readings:
             name = reading.entry.server
@@ -209,6 +217,16 @@ class RefusalJudge:
             self._usual = Answers().add(self._usual, factor)
             self._longest_burst_s = {measure: factor * time_s for measure, time_s in self._longest_burst_s.items()}
 
+    def _count_unchanged(self, readings: Sequence[ServerReading], at_s: float) -> None:
+        """Add up the answers of the unchanged servers, for as long as operators make others ready in turn."""
+        changed = {name for name, suspect in self._suspects.items() if at_s - suspect.readied_s < MAX_SERIES_S}
+        has_returned_server = any(self._entries[name].admin is Admin.READY for name in changed)
+        if not changed:
+            self._unchanged = Answers()
+        for reading in readings if has_returned_server else ():
+            if reading.entry.server not in changed or reading.entry.admin is not Admin.READY:
+                self._unchanged = self._unchanged.add(self._select(reading.counted))
+
     def _follow(self, reading: ServerReading, backend: TrafficMeter, usual_share: float, at_s: float) -> None:
         """Begin, extend or end the series of one server (rule 2)."""
         suspect = self._suspects[reading.entry.server]
@@ -233,7 +251,8 @@ class RefusalJudge:
     def _is_sensitive(self, entry: PoolMember, usual_share: float, at_s: float) -> bool:
         """Whether rule 7 applies. One sticky client can bring a server a few refusals, and a release can add 304s."""
         is_new = at_s - self._suspects[entry.server].readied_s < BURST_INTERVAL_S
-        return is_new and usual_share < MIN_USUAL_SHARE and not (entry.sticky or self.judges_redirects)
+        is_unusual = usual_share < MIN_USUAL_SHARE and not self._do_unchanged_servers_refuse
+        return is_new and is_unusual and not (entry.sticky or self.judges_redirects)
 
     def _end_series(self, suspect: _Suspect, series: RefusalSeries) -> None:
         """End a series. The answers that it has held back become usual, unless they were a fault."""
@@ -312,8 +331,8 @@ class RefusalJudge:
 
         The servers of such a fault all fail from the same reading on, so that none is blamed.
         """
-        if series.is_sensitive:
-            self._compare_new_servers_with_past(suspect, series)
+        if series.is_sensitive and self._may_all_releases_refuse():
+            suspect.doubt = Measure.PAST
         if series.is_partial:
             return
         total = Answers()
@@ -341,19 +360,10 @@ class RefusalJudge:
         elif series.duration_s >= DOUBT_DURATION_SHARE * needed_s:
             suspect.doubt = Measure.PAST
 
-    def _compare_new_servers_with_past(self, suspect: _Suspect, series: RefusalSeries) -> None:
-        """Judge whether all servers in service have begun to refuse a few requests after their returns (rule 7)."""
-        serving = [self._suspects[name] for name, entry in self._entries.items() if entry.serving and not entry.backup]
-        if not all(each.fault or each.sensitive_series for each in serving):
-            return
-        suspect.doubt = Measure.PAST
-        needed_s = self._choose_duration_s(series, Measure.PAST) / PARTIAL_DURATION_FACTOR
-        has_lasted = series.duration_s >= needed_s and series.refusing_reading_count >= MIN_REFUSING_READINGS
-        if series.evidence < COMPLETE_EVIDENCE or not has_lasted:
-            return
-        for each in serving:
-            if not each.fault and each.sensitive_series:
-                self._begin_fault(each, each.sensitive_series)
+    def _may_all_releases_refuse(self) -> bool:
+        """Whether all servers in service have begun to refuse a few requests after their returns (rule 7)."""
+        serving = (self._suspects[name] for name, entry in self._entries.items() if entry.serving and not entry.backup)
+        return not self._do_unchanged_servers_refuse and all(each.fault or each.sensitive_series for each in serving)
 
     def _is_confirmed_by_probe(self, series: RefusalSeries, backend_answers: Answers) -> bool:
         refuses_nearly_all = backend_answers.share >= 1 - REMAINING_SHARE

@@ -15,6 +15,7 @@ others fail all 9 too, it does not, by rule 2.
 """
 
 from enum import Enum, auto
+from operator import attrgetter
 
 from console.base.values.immutable import Immutable
 from console.cluster.availability.backlog import MIN_HANGING_SHARE, has_most_open_requests
@@ -62,7 +63,7 @@ class ReturnedServer(Immutable, kw_only=True):
             return Trial.FAILED
         entries = self._list_entries(snapshot)
         own = self._count(entries)
-        if own.served < needed_count or _has_undecided_refusals(entries) or self._may_hang(snapshot, entries):
+        if own.served < needed_count or _may_refuse(entries) or self._may_hang(snapshot, entries):
             return Trial.UNDECIDED
         usual = self._count(self._list_peers(snapshot, entries))
         usual_share = (usual.refused + usual.redirected) / max(1, usual.succeeded)
@@ -74,7 +75,7 @@ class ReturnedServer(Immutable, kw_only=True):
         """Whether an undecided trial has more against it than too few requests, so that waiting will decide it."""
         entries = self._list_entries(snapshot)
         own = self._count(entries)
-        if own.failed or own.retried or _has_undecided_refusals(entries) or self._may_hang(snapshot, entries):
+        if own.failed or own.retried or _may_refuse(entries) or self._may_hang(snapshot, entries):
             return True
         refuses_many = 4 * own.served < 3 * own.succeeded
         # A request that hangs is counted as an error only at the load balancer's timeout.
@@ -124,7 +125,8 @@ class ReturnedServer(Immutable, kw_only=True):
             symptom = Symptom.ERRORS
         if symptom is Symptom.ERRORS and 2 * own.turned_away > own.failed:
             verb = "redirects" if own.failed_redirects > own.failed_refusals else "refuses"
-            return f"{self.name} {verb} requests: {own.failed} of its {own.answered} have failed"
+            shown = max(own, _count_lasting_refusals(entries), key=attrgetter("failed"))
+            return f"{self.name} {verb} requests: {shown.failed} of its last {shown.answered} have failed"
         if symptom is Symptom.ERRORS:
             return f"{self.name} has failed {own.failed} of its {own.answered} requests"
         if symptom is Symptom.WAITING and not any(entry.serving for entry in entries):
@@ -165,5 +167,13 @@ def _fail_refusals(counted: Traffic, entry: PoolMember) -> Traffic:
     return counted.fail_refusals(refusals, counted.redirected if recent.failed_redirects else 0)
 
 
-def _has_undecided_refusals(entries: list[PoolMember]) -> bool:
-    return any(entry.traffic and entry.traffic.has_undecided_refusals for entry in entries)
+def _may_refuse(entries: list[PoolMember]) -> bool:
+    """Whether its refusals are undecided, or a fault that lasts. Many successes can lie between two of them."""
+    is_undecided = any(entry.traffic and entry.traffic.has_undecided_refusals for entry in entries)
+    return is_undecided or _count_lasting_refusals(entries).turned_away > 0
+
+
+def _count_lasting_refusals(entries: list[PoolMember]) -> Traffic:
+    """The recent outcomes of those entries whose refusals are a fault that has not ended."""
+    recent = (entry.traffic for entry in entries if entry.traffic and entry.traffic.turned_away)
+    return add_up([traffic for traffic in recent if traffic.symptom and not traffic.is_recovering])

@@ -245,3 +245,15 @@ async def test_one_stray_error_of_each_returned_server_stops_no_run(tmp_path: Pa
         async with send_traffic(session, world, RareFault(world, 20, max_count=1).fails, 1, 0.25):
             run, _ = await followed(await begun(session, Says(), make_runbook(RESTART)))
         assert (run.progress.outcome, list_states(world)) == ("done", [IN, IN, IN])
+
+
+@pytest.mark.parametrize(("stages", "outcome"), [((RESTART, WAIT), "stopped"), ((RESTART,), "done")])
+async def test_refusals_that_stay_undecided_for_long_stop_a_run(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, stages: tuple[str, ...], outcome: str
+) -> None:
+    monkeypatch.setattr("console.change.runbook.trial.has_undecided_refusals", lambda snapshot: True)
+    async with memory_session(tmp_path) as (session, world):
+        async with send_traffic(session, world, lambda name: False, 1, 0.25):
+            run, moments = await followed(await begun(session, Says(), make_runbook(*stages)))
+        assert (run.progress.outcome, list_states(world)) == (outcome, [IN, IN, IN])
+        assert ("refuse more requests than the site did before" in moments[-1].message) is (outcome == "stopped")

@@ -196,16 +196,8 @@ def send_writes(site: Site, per_s: float, broken: Container[str]) -> list[int]:
     return statuses
 
 
-@pytest.mark.parametrize("writes_per_s", [0.75, 1.5])
-@pytest.mark.parametrize(
-    ("names", "cause"), [(["app1"], "server-failing app1"), (["app1", "app2", "app3"], "requests-failing lb1/app")]
-)
-def test_a_release_that_refuses_only_the_few_writes_is_a_fault(
-    names: list[str], cause: str, writes_per_s: float
-) -> None:
-    site = start(14)
-    broken: set[str] = set()
-    statuses = send_writes(site, writes_per_s, broken)
+def deploy(site: Site, names: Sequence[str], broken: set[str]) -> list[Snapshot]:
+    """Let these servers return broken, in turn. Return the snapshots of the time after that."""
     site.run(120, interval_s=2)
     for name in names:
         site.drained = {name}
@@ -213,9 +205,33 @@ def test_a_release_that_refuses_only_the_few_writes_is_a_fault(
         site.drained = set()
         broken.add(name)
         site.run(4)
-    snapshots = site.run(90)
-    assert {tuple(summarize(snapshot)[2]) for snapshot in snapshots[60:]} == {(cause,)}
+    return site.run(90)
+
+
+@pytest.mark.parametrize("writes_per_s", [0.75, 1.5])
+def test_a_release_that_refuses_only_the_few_writes_is_a_fault(writes_per_s: float) -> None:
+    site = start(14)
+    broken: set[str] = set()
+    statuses = send_writes(site, writes_per_s, broken)
+    snapshots = deploy(site, ["app1"], broken)
+    assert {tuple(summarize(snapshot)[2]) for snapshot in snapshots[60:]} == {("server-failing app1",)}
     assert snapshots[-1].availability.requests.totals.failed == pytest.approx(statuses.count(422), rel=0.1, abs=5)
+
+
+def test_such_a_release_on_all_servers_is_never_shown_as_working() -> None:
+    site = start(14, 1, 1)
+    broken: set[str] = set()
+    send_writes(site, 1.5, broken)
+    snapshots = deploy(site, ["app1", "app2"], broken)
+    assert all(has_undecided_refusals(each) or each.availability.is_failing for each in snapshots[20:])
+
+
+@pytest.mark.parametrize("weights", [(1, 1), (1, 1, 1)])
+def test_a_scanner_that_arrives_during_a_deployment_is_no_fault(weights: tuple[int, ...]) -> None:
+    site = start(14, *weights)
+    site.after(130, partial(send_writes, site, 1.0, site.answers))
+    snapshots = deploy(site, list(site.answers), set())
+    assert not any(snapshot.availability.is_failing for snapshot in snapshots)
 
 
 @pytest.mark.parametrize("refusals_per_s", [0.05, 0.2])
