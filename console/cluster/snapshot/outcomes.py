@@ -12,6 +12,7 @@ from console.base.values.duration import format_measured_duration
 from console.base.values.immutable import Immutable
 from console.base.values.text import inflect, pluralize
 
+NEARLY_ALL_SHARE = 0.9
 MIN_NAMED_REFUSALS = 3
 MIN_NAMED_REFUSAL_SHARE = 0.01
 """From these on, a result names the 4xx answers that have not failed. A few wrong ones can hide among usual ones."""
@@ -181,9 +182,13 @@ class Traffic(Immutable, kw_only=True):
         return self - earlier.fail_refusals(refusals, redirects)
 
     def describe_undecided(self) -> str | None:
-        """The clause on refusals and redirects that may yet turn out to be failures; None if there are none."""
+        """The clause on refusals and redirects that may be failures; None if there are none.
+
+        A console that was opened during a fault lacks the past to decide, so hardly any success is a doubt too.
+        """
         count = self.refused + self.redirected
-        if not (self.has_undecided_refusals and count):
+        are_nearly_all = count >= max(MIN_NAMED_REFUSALS, NEARLY_ALL_SHARE * self.answered)
+        if not (are_nearly_all or (self.has_undecided_refusals and count)):
             return None
         return f"{count} were refused or redirected and may have failed"
 

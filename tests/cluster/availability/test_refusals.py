@@ -257,3 +257,4 @@ def test_a_result_names_the_usual_refusals() -> None:
 def test_a_result_says_that_undecided_refusals_may_have_failed() -> None:
     text = Traffic(succeeded=90, refused=25, has_undecided_refusals=True).describe()
     assert text == "90 requests got an answer, 25 were refused or redirected and may have failed"
+    assert Traffic(succeeded=90, refused=90).describe().endswith("90 were refused or redirected and may have failed")
