@@ -1356,6 +1356,15 @@ def test_refusals_on_a_quiet_site_are_found_although_an_outage_has_interrupted_t
     assert "Make app1 ready: done" in story
 
 
+def test_errors_from_before_its_restart_do_not_keep_the_address_from_a_load_balancer() -> None:
+    site = Site(server_count=2, members="delayed", admin_servers=("app1",), checks_database=True, requests_per_s=0.5)
+    stops = [Act("stop", "db2", by_colleague=True), Act("stop", "app1", by_colleague=True)]
+    events = [*stops, Act("start", "app1"), Act("add-secondary", "db9"), Act("restart", "lb1")]
+    timeline = play(Scenario(site, events))
+    assert timeline.violation is None, "\n".join(timeline.story)
+    assert "Restart lb1: done" in timeline.story[-1]
+
+
 def play_after_removal_of_a_balancer(last_event: FollowCard | Recover) -> str:
     """Return the story of a start that the loss of lb1 interrupts. lb1 then leaves the cluster file."""
     site = Site(

@@ -24,7 +24,7 @@ from console.base.system.tasks import TaskOwner
 from console.base.system.waiting import wait_until
 from console.cluster.availability.requests import MIN_CLIENT_REQUESTS_PER_S, affects_clients
 from console.cluster.routing.virtual_addresses import find_failover_status
-from console.cluster.snapshot import Fault, Route, Snapshot
+from console.cluster.snapshot import Balancer, Fault, Route, Snapshot
 from console.ports.protocols import ProbeReply
 from console.watch.instances.prober import Prober, is_conclusive_failure, is_failure_of_site
 from console.watch.polling.polling import Poller
@@ -124,7 +124,8 @@ class MoveWatch:
     def _judge(self, snapshot: Snapshot) -> str | None:
         if (joining := find_failover_status(snapshot, self._joining_node)) and not joining.held_addresses:
             return None
-        routes = self._list_routes_of_new_holders(snapshot)
+        holders = self._list_new_holders(snapshot)
+        routes = [route for holder in holders for route in _list_routes(holder)]
         serves_clients = any(r.traffic and r.traffic.succeeded_per_s > MIN_CLIENT_REQUESTS_PER_S for r in routes)
         for series in (series for series in self._series if series.is_interrupted):
             reply = series.failed_reply
@@ -132,13 +133,30 @@ class MoveWatch:
                 return f"{series.name}: {hide_secrets(reply.reason) if reply else 'no answer'}"
         if self.before.availability.requests.is_failing:
             return None
-        failing = (route for route in routes if route.fault is Fault.ERRORS and affects_clients(route, snapshot))
+        suspects = (route for holder in holders if self._has_new_errors(holder) for route in _list_routes(holder))
+        failing = (route for route in suspects if route.fault is Fault.ERRORS and affects_clients(route, snapshot))
         return next((f"the new holder counts errors in {route.name}" for route in failing), None)
 
-    def _list_routes_of_new_holders(self, snapshot: Snapshot) -> list[Route]:
-        routes: list[Route] = []
+    def _has_new_errors(self, balancer: Balancer) -> bool:
+        """Whether it has counted an error since the step began. Without clients, it keeps an old fault for long."""
+        before = self.before.find_balancer(balancer.name)
+        return before is None or _count_errors(balancer) != _count_errors(before)
+
+    def _list_new_holders(self, snapshot: Snapshot) -> list[Balancer]:
+        holders = []
         for balancer in snapshot.balancers:
             before = find_failover_status(self.before, balancer.name)
             if before and balancer.failover and set(balancer.failover.held_addresses) - set(before.held_addresses):
-                routes += (*balancer.facts.backends, *balancer.facts.frontends)
-        return routes
+                holders.append(balancer)
+        return holders
+
+
+def _list_routes(balancer: Balancer) -> tuple[Route, ...]:
+    return *balancer.facts.backends, *balancer.facts.frontends
+
+
+def _count_errors(balancer: Balancer) -> int:
+    """Its errors since its start, with the 4xx answers and redirects, which can be failures too."""
+    routes = _list_routes(balancer)
+    refusals = sum(route.answers.refusals + route.answers.redirects for route in routes if route.answers)
+    return refusals + sum(route.errors or 0 for route in routes)
