@@ -81,8 +81,6 @@ class Site:
     members: ReplicaSet | None = None
     findings: frozenset[str] = frozenset()
     """The codes of the expected warnings."""
-    spare_member: bool = True
-    """The set tolerates the loss of one member."""
     around: Sequence[str] = ()
     """The command prefix for the network in which the program runs."""
 

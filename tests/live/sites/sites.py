@@ -76,4 +76,4 @@ def with_an_arbiter(folder: Path) -> Iterator[Site]:
     places[2] = replace(places[2], line={"arbiterOnly": True, "priority": 0})
     with replica_set(folder, places, login=True) as found, balancer(folder, three_servers()) as lb1:
         addresses = dict.fromkeys(MEMBERS, HERE)
-        yield with_set(folder, lb1, found, addresses, login=PASSWORDS, findings=NO_SPARE, spare_member=False)
+        yield with_set(folder, lb1, found, addresses, login=PASSWORDS, findings=NO_SPARE)

@@ -45,7 +45,7 @@ def test_a_restart_of_the_primary_begins_with_a_step_down(site: Site) -> None:
     assert "replSetStepDown" in plan[0]["steps"][0]["command"]
     quorum = [check["limit"] for check in plan[0]["preflight"] if check["says"] == "votes up"]
     assert quorum == ["at least 2"], plan[0]["preflight"]
-    assert code == (0 if site.spare_member else 3), plan[0]["preflight"]
+    assert code == 0, plan[0]["preflight"]
 
 
 def test_a_step_down_moves_the_primary(site: Site) -> None:

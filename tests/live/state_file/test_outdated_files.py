@@ -68,6 +68,7 @@ async def test_a_state_that_was_not_saved_is_no_success_and_the_next_plan_writes
     async with open_pair() as pair:
         second = pair.balancers[1]
         second.state_file.unlink()
+        second.state_file.mkdir()  # a missing file would be created
         run = await pair.attempt("drain", "app2")
         assert run.outcome is Outcome.PARTIAL
         assert "not saved on lb2, so a reload can revert it" in run.events[-1].message

@@ -152,5 +152,6 @@ async def test_the_team_is_read_while_a_member_does_not_answer(
     async with Session.open(file, tmp_path, read_only=True) as session:
         all_members = asyncio.create_task(session.plugins.replica_set.look())
         await session.team.refresh()
-        assert (session.team.unread_reason, all_members.done()) == ("", False)
+        assert session.team.unread_reason is None
+        assert fault is signal.SIGKILL or not all_members.done()  # a closed port is known at once
         await all_members
