@@ -32,6 +32,7 @@ async def test_whose_errors_fail_a_move(
     assert snapshot.find_balancer("lb1").failover.held_addresses
     for balancer in snapshot.balancers:
         failover = replace(balancer.failover, held_addresses=(VIRTUAL_ADDRESS,) if balancer.name == holder else ())
-        facts = replace(balancer.facts, backends=(Route(name="app", fault=fault if balancer.name == faulty else None),))
+        backend = Route(name="app", fault=fault, errors=20) if balancer.name == faulty else Route(name="app")
+        facts = replace(balancer.facts, backends=(backend,))
         snapshot = with_balancer(snapshot, balancer.name, failover=failover, facts=facts)
     assert watch.find_failure(snapshot) == failure
