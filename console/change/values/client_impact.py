@@ -32,11 +32,11 @@ class ServiceReading(Immutable, kw_only=True):
     """The requests of this console to the addresses of the whole site, since it started."""
     holder_by_address: dict[str, str] = field(default_factory=dict)
     """The virtual addresses that exactly one host has."""
-    waiting_count: int = 0
+    waiting_count: int = field(default=0, name="waiting")
     """The requests that wait unusually long. They are not in `totals` yet."""
-    left_open_count: int = 0
+    left_open_count: int = field(default=0, name="open")
     """The requests that are open on servers which get no new ones."""
-    has_undecided_refusals: bool = False
+    has_undecided_refusals: bool = field(default=False, name="undecided")
 
     def count_waiting(self, earlier_count: int) -> int:
         """The requests that wait now, if so many did at the reading before.
