@@ -85,7 +85,7 @@ def mark_if_accepted(finding: Finding, snapshot: Snapshot) -> Finding:
     scope=DiagnosisScope.ON_DEMAND,
 )
 def detect_unknown_subjects(snapshot: Snapshot) -> Iterator[Finding]:
-    """The subject of an accepted risk is no part of the cluster."""
+    """The `subject` of an `[[accepted_risks]]` table matches nothing in the cluster."""
     if not snapshot.accepted_risks or not snapshot.has_been_read or not snapshot.replica_set.is_known:
         return
     names = _list_names(snapshot)

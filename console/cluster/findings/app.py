@@ -123,7 +123,7 @@ def _has_faulty_check(server: AppServer) -> bool:
     is_based_on_timeouts=True,
 )
 def detect_unread_flag(snapshot: Snapshot) -> Iterator[Finding]:
-    """The server passes its health check, but it is unknown whether its flag keeps it out of service."""
+    """The console cannot read the server's flag file, so it cannot tell whether the server is drained."""
     for server in snapshot.app_servers if snapshot.unmanaged_balancer else ():
         for entry in server.entries:
             if entry.flag_problem and not entry.known and server.health is Health.UP:
@@ -138,7 +138,7 @@ def detect_unread_flag(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.SERVER,
 )
 def detect_server_without_clients(snapshot: Snapshot) -> Iterator[Finding]:
-    """The server is healthy and ready, but its access log shows no client and no probe, while a peer gets clients."""
+    """The server is healthy and ready, but its access log shows no requests, although other servers get some."""
     for server in snapshot.app_servers:
         if server.has_no_clients:
             fact = f"{server.name} gets no clients, while its peers do, so it does not count as capacity"
@@ -283,7 +283,7 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.SERVER,
 )
 def detect_state_from_agent(snapshot: Snapshot) -> Iterator[Finding]:
-    """The server is drained or in maintenance while its agent check is on, so no console has set that state."""
+    """The server is drained or in maintenance, probably because HAProxy's agent check has requested that."""
     for server in (server for server in snapshot.app_servers if server.is_held_by_agent):
         held = [entry for entry in server.known_pool_entries if entry.is_held_by_agent]
         state = f"{server.name} has the state {held[0].admin} in {join_backend_names(held)}"
@@ -299,7 +299,7 @@ def detect_state_from_agent(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.SERVER,
 )
 def detect_unwanted_requests(snapshot: Snapshot) -> Iterator[Finding]:
-    """Requests reach a server that is drained or in maintenance, through a rule or a backend that ignores its state."""
+    """Requests still reach a server that is drained or in maintenance, for example through another backend."""
     for server in snapshot.app_servers:
         if any(map(gets_unwanted_requests, server.entries)):
             command = f"maint {server.name}" if would_maint_move_clients(server) else ""

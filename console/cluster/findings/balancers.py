@@ -82,7 +82,7 @@ def _suggest_correcting_files(finding: Finding, snapshot: Snapshot) -> NextStep 
     step=(_suggest_correcting_files, "correct the configuration of {subject}"),
 )
 def detect_unusable_files(snapshot: Snapshot) -> Iterator[Finding]:
-    """The load balancer rejects the files on its disk, or has not loaded them, so its servers cannot be read.
+    """The load balancer's configuration files are invalid or not loaded, so the console cannot read its servers.
 
     Critical in the same cases as `balancer-unknown`.
     """

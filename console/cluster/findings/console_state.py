@@ -121,7 +121,7 @@ def detect_neglected_nodes(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.ON_DEMAND,
 )
 def report_failed_diagnosis(cluster: str, declared: FindingType, error: Exception) -> Iterator[Finding]:
-    """An internal error keeps this console from checking for one finding. Critical if that finding can be critical."""
+    """An internal error keeps this console from detecting one kind of finding. Critical if that kind can be."""
     make = make_critical if Severity.CRITICAL in declared.rank_by_severity else make_warning
     yield make(cluster, f"This console cannot check for {declared.code}: internal error ({type(error).__name__}).")
 

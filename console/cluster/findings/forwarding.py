@@ -19,7 +19,7 @@ MAX_LISTED_NAMES = 8
     step="set `relay = true` in [shell]",
 )
 def detect_forbidden_forwarding(snapshot: Snapshot) -> Iterator[Finding]:
-    """sshd does not forward to nodes or probes, which may be working. Critical if it hides all servers or members."""
+    """sshd forbids forwarding, so the console cannot reach some services. Critical if a whole tier is hidden."""
     tiers = snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members, snapshot.probes
     if names := [part.name for tier in tiers for part in tier if _is_forbidden(part)]:
         hidden = f"{len(names)} services" if names[MAX_LISTED_NAMES:] else join_names(names)

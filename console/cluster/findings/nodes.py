@@ -141,7 +141,7 @@ def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
     step="rename {subject}",
 )
 def detect_confusable_name(snapshot: Snapshot) -> Iterator[Finding]:
-    """A name has unusual characters and may be mistaken for another."""
+    """The name of a node has non-ASCII or unprintable characters, and may be mistaken for another name."""
     tiers = (snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members, snapshot.nodes)
     for name in sorted({part.name for tier in tiers for part in tier}):
         if not name.isascii() or "\\" in name:

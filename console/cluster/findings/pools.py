@@ -93,7 +93,7 @@ def detect_outdated_state_file(snapshot: Snapshot) -> Iterator[Finding]:
     step="run `ready SERVER --persist force` for each server",
 )
 def detect_disabled_backend(snapshot: Snapshot) -> Iterator[Finding]:
-    """The configuration disables all servers in service, as after a downtime whose end the load balancer has missed."""
+    """The next reload would leave a backend without servers, because the configuration disables them all."""
     emptied: dict[str, list[str]] = {}
     for (balancer, name), pool in group_by_backend(snapshot).items():
         backend = snapshot.find_backend(balancer, name)
@@ -172,7 +172,7 @@ def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     warning=FindingRank.DATA_AT_RISK + 30,
 )
 def detect_removed_server_in_service(snapshot: Snapshot) -> Iterator[Finding]:
-    """A server that an operator has removed gets clients again, as after a reload of a file that still has its line."""
+    """A removed server gets clients again, for example because a reload has found it in the configuration."""
     for server in filter(None, map(snapshot.find_app_server, snapshot.pool_changes.removed)):
         ready = [entry for entry in server.known_pool_entries if entry.admin is Admin.READY]
         if ready and not snapshot.may_be_changed(server.name):
@@ -188,7 +188,7 @@ def detect_removed_server_in_service(snapshot: Snapshot) -> Iterator[Finding]:
     warning=FindingRank.FUTURE_RISK + 40,
 )
 def detect_added_server_in_no_backend(snapshot: Snapshot) -> Iterator[Finding]:
-    """A spare that an operator has added is gone, as after a reload. Without `spare`, it is `server-not-in-pool`."""
+    """A server from `add-server` is in no backend any more. Without `spare`, it is `server-not-in-pool`."""
     are_all_read = all(balancer.health is Health.UP for balancer in snapshot.balancers)
     for name in (server.name for server in snapshot.spare_servers if are_all_read):
         if name in snapshot.pool_changes.added and not snapshot.may_be_changed(name):
@@ -219,7 +219,7 @@ def detect_empty_backend(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.SERVER,
 )
 def detect_weight_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
-    """The server has different weights on different load balancers, and no agent that could have set them."""
+    """The server has different weights on different load balancers. Weights from an agent are ignored."""
     for server in snapshot.app_servers:
         with_agent = {entry.backend for entry in server.entries if entry.agent is not None}
         for backend, weights in find_differing_values(server, "weight").items():
@@ -296,7 +296,7 @@ def detect_weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     step="publish the backend on {hosts}",
 )
 def detect_unpublished_backend(snapshot: Snapshot) -> Iterator[Finding]:
-    """A load balancer sends no clients to a backend."""
+    """HAProxy sends no clients to a backend, because that backend is unpublished."""
     unpublished = [entry for server in snapshot.app_servers for entry in server.entries if entry.unpublished]
     for balancer in snapshot.balancers:
         if names := sorted({e.backend for e in unpublished if e.known and e.balancer == balancer.name}):

@@ -71,7 +71,7 @@ def detect_failing_takeover(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.ON_DEMAND,
 )
 def detect_failing_start(snapshot: Snapshot) -> Iterator[Finding]:
-    """A program rejects the configuration, keys or certificates that are now on disk, or cannot use its folders."""
+    """A service would fail at its next start, because of its configuration, keys, certificates or folders."""
     yield from _report(snapshot, START_CODE, "would not start")
 
 
@@ -83,7 +83,7 @@ def detect_failing_start(snapshot: Snapshot) -> Iterator[Finding]:
     scope=DiagnosisScope.ON_DEMAND,
 )
 def detect_lost_mount(snapshot: Snapshot) -> Iterator[Finding]:
-    """A mount or folder that a service uses would not return at boot, or the boot would wait for a missing device."""
+    """After a reboot, a service would lack a mount or folder, or the boot would wait for a missing device."""
     yield from _report(snapshot, MOUNT_CODE, "would lack files")
 
 

@@ -19,7 +19,7 @@ def suggest_new_unit(finding: Finding, _: Snapshot) -> NextStep:
     step=suggest_new_unit,
 )
 def detect_renamed_unit(snapshot: Snapshot) -> Iterator[Finding]:
-    """A unit in the cluster file is missing or masked, and its host has one whose name differs only by its version."""
+    """A systemd unit in the cluster file now has another version in its name, as after an upgrade of PHP."""
     for node in snapshot.nodes:
         if node.renamed_units:
             names = "; ".join(f"{old} is now {new}" for old, new in node.renamed_units)

@@ -281,7 +281,7 @@ def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     step="raise the limit of connections on {hosts}",
 )
 def detect_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
-    """New clients must wait, because a frontend or its process is at a limit of connections or of their rate."""
+    """New clients must wait, because HAProxy has reached a connection limit or a rate limit."""
     for balancer in snapshot.balancers:
         full = [frontend for frontend in balancer.facts.frontends if frontend.saturated]
         if limited := next((frontend for frontend in full if frontend.reached_rate_limit), None):
@@ -531,7 +531,7 @@ def _suggest_probe_setting(finding: Finding, snapshot: Snapshot) -> NextStep | N
     step=(_suggest_probe_setting, "correct the probe of {subject} in the cluster file"),
 )
 def detect_probe_without_setting(snapshot: Snapshot) -> Iterator[Finding]:
-    """A probe has never verified the certificate of its address, and lacks `ca_file` or `host`."""
+    """A probe has never been able to verify the site's certificate, and probably needs `ca_file` or `host`."""
     for probe in snapshot.probes:
         if probe.setup_fix:
             problem = f"The probe of {probe.name} has never worked ({probe.reason}): {probe.setup_fix}."

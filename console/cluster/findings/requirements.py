@@ -81,7 +81,7 @@ def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
     step="move one of the {subject} to another machine",
 )
 def detect_too_few_machines(snapshot: Snapshot) -> Iterator[Finding]:
-    """A tier has enough nodes, but they share machines: servers and load balancers need two, and members three."""
+    """Servers or load balancers run on fewer than two machines, or voting members on fewer than three."""
     servers = [server.name for server in snapshot.app_servers if server.entries]
     members = [member.name for member in snapshot.replica_set.members if member.voting and member.data_bearing]
     yield from _check_machine_count(snapshot, "application servers", servers, MIN_SERVERS)

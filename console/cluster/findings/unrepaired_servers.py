@@ -37,7 +37,7 @@ def find_server_fault(snapshot: Snapshot, name: str) -> str | None:
     scope=DiagnosisScope.ON_DEMAND,
 )
 def report_unrepaired_server(server: AppServer, fault: str) -> Iterator[Finding]:
-    """The server was taken out of service while it failed, and has not been seen to work since."""
+    """The server was taken out of service while it was failing, and the console has not seen it work since."""
     state = "drained" if Admin.DRAIN in server.admin_states else "in maintenance"
     yield make_warning(server.name, title=f"{server.name} is {state} because it failed its {fault}")
 

@@ -173,7 +173,7 @@ def _may_address_have_moved(snapshot: Snapshot, host: FailoverStatus) -> bool:
     step="check the interfaces and scripts that {subject} tracks",
 )
 def detect_unavailable_failover(snapshot: Snapshot) -> Iterator[Finding]:
-    """A load balancer is up, but its host would not take a virtual address."""
+    """A load balancer is up, but cannot take over a virtual address: keepalived is stopped or reports a fault."""
     for balancer in snapshot.balancers:
         if (host := balancer.failover) is None or balancer.health is not Health.UP:
             continue
@@ -198,7 +198,7 @@ def detect_unavailable_failover(snapshot: Snapshot) -> Iterator[Finding]:
     step="run that check on {subject}, and correct it",
 )
 def detect_failing_failover_check(snapshot: Snapshot) -> Iterator[Finding]:
-    """A load balancer is up, but a check with a weight fails on its host, and lowers its priority."""
+    """A load balancer is up, but a check in keepalived fails, which lowers the host's VRRP priority."""
     for balancer in snapshot.balancers:
         host = balancer.failover
         if host and host.failing_checks and host.can_take_over and balancer.health is Health.UP:
@@ -217,7 +217,7 @@ def detect_failing_failover_check(snapshot: Snapshot) -> Iterator[Finding]:
     step="correct the failover configuration of {subject}",
 )
 def detect_failover_misconfiguration(snapshot: Snapshot) -> Iterator[Finding]:
-    """With the running configuration, a virtual address would not move after a failure, or not serve clients."""
+    """With the present configuration, clients would not reach another load balancer after a failure."""
     for shared in list_virtual_addresses(snapshot):
         if problems := list(_list_configuration_problems(shared)):
             text = f"{shared.address} cannot fail over reliably: {'; '.join(problems)}."

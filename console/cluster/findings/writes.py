@@ -139,7 +139,7 @@ def detect_queued_operations(snapshot: Snapshot) -> Iterator[Finding]:
     step=NextStep(label="wait a few seconds", is_final=True),
 )
 def detect_write_backlog(snapshot: Snapshot) -> Iterator[Finding]:
-    """Writes are no longer blocked, but new ones still wait behind those that have piled up."""
+    """Writes are no longer blocked, but new writes wait until the Primary has worked off the backlog."""
     if has_backlog(snapshot.availability.writes) and (primary := snapshot.replica_set.primary):
         yield make_critical(
             primary.name, f"{primary.name} is storing the writes that have waited. New writes wait behind them."

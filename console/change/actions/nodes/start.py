@@ -39,7 +39,7 @@ CHOICES_ON_TIMEOUT = ("wait", "extend", "undo")
 
 PARAMETERS = make_deadline_parameters(
     300.0,
-    "How long the start may take, until the node works; a rollback stops it again",
+    "How long to wait until the started node works",
     "the node does not work",
     CHOICES_ON_TIMEOUT,
 )

@@ -28,7 +28,7 @@ PERSIST_PARAMETER = Parameter(
 )
 PERSIST_RETURN_PARAMETER = replace(
     PERSIST_PARAMETER,
-    description="Keep the server in service after a reload too; force also removes a `disabled` written by hand",
+    description="Save the state, so that it survives a reload; force also removes a `disabled` that you wrote",
     choices=(NO, YES, FORCE),
     hint="force: also if disabled by hand",
 )
