@@ -40,7 +40,7 @@ from console.cluster.replication.arbiters import describe_losses_without_lease
 from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.protocols import Holder, LeaseStore, Refused, Unclear
 
-NO_LEASE_EXPLANATION = "Without it you can only change app servers and load balancers, or repair the replica set"
+NO_LEASE_EXPLANATION = "Without it you can only move clients, or repair nodes that have failed"
 NO_LEASE_HINT = "To continue without it, make sure that no other change is running, give --without-lease and type"
 MAX_RENEWAL_AGE_S = 1.0
 """The age up to which a renewal counts as a check of the lease. Later, this process may have been suspended."""

@@ -153,7 +153,7 @@ async def test_without_a_primary_the_set_is_not_changed_whatever_is_confirmed(tm
         world.lease_store.refusal_reason = "the user 'operator' may not keep it"
         run = session.start(plan, Confirmation("x", typed_text=session.cluster, without_lease=True))
         assert await finished(run) is Outcome.REFUSED
-        assert "you can only change app servers and load balancers, or repair the replica set" in last(run)
+        assert "you can only move clients, or repair nodes that have failed" in last(run)
         assert world.command_log == []
 
 
