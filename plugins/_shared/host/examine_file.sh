@@ -1,10 +1,13 @@
 # Describes the place of a copy, as root. Arguments: an absolute path, and the wanted user and group, which may be empty.
 # It prints the owner that the copy gets. For a present file, a second line has its owner, mode, age and SHA-256.
+# It follows the function of folder_links.sh.
 path=$1 user=$2 group=$3
 refuse() { echo "$*" >&2; exit 1; }
 name_id() { name=$(getent "$1" "$2" | cut -d : -f 1); echo "${name:-$2}"; }
 require_known() { case $2 in *[!0-9]*) getent "$1" "$2" >/dev/null || refuse "the host has no $3 $2: correct \`owner\`" ;; esac; }
 
+problem=$(explain_foreign_folder_link "$path")
+[ -z "$problem" ] || refuse "$problem"
 [ ! -L "$path" ] || refuse "it is a link: write $(readlink -f -- "$path") in \`to\`"
 [ ! -d "$path" ] || refuse "it is a folder: add the name of the file to \`to\`"
 [ ! -e "$path" ] || [ -f "$path" ] || refuse "it is no regular file"

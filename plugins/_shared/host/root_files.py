@@ -18,8 +18,9 @@ from plugins._shared.host.output import describe_failure, override_output_limit
 from plugins._shared.host.own_rights import make_root_runner
 from plugins._shared.host.scripts import REPLACE_FILE_PATH, load_functions, load_script
 
-SCRIPT = load_functions(REPLACE_FILE_PATH) + load_script(__file__, "root_files.sh")
-EXAMINE_SCRIPT = load_script(__file__, "examine_file.sh")
+LINK_FUNCTIONS = load_script(__file__, "folder_links.sh")
+SCRIPT = load_functions(REPLACE_FILE_PATH) + LINK_FUNCTIONS + load_script(__file__, "root_files.sh")
+EXAMINE_SCRIPT = LINK_FUNCTIONS + load_script(__file__, "examine_file.sh")
 COMMAND_TIMEOUT_S = 20.0
 MIN_BYTES_PER_S = 256 * 1024
 """The slowest connection that is assumed: a large file gets further time at this rate."""

@@ -1,6 +1,6 @@
 # Describes, reads, places and restores one file as root. Arguments: the verb, an absolute path, the start
 # of the paths of its backups, and those of the verb.
-# It follows the functions of replace_file.sh.
+# It follows the functions of replace_file.sh and folder_links.sh.
 # Each change can be repeated. Another user may own the folder, so nothing is written through a link in it.
 set -eu
 umask 077
@@ -133,4 +133,8 @@ restore() {
   fi
 }
 
+case $verb in place | make_folder | restore)
+  problem=$(explain_foreign_folder_link "$path")
+  [ -z "$problem" ] || refuse "$problem"
+esac
 "$verb" "$@"

@@ -125,6 +125,29 @@ async def test_a_link_is_replaced_and_not_written_through(files: RootFiles, fold
     assert (folder / "key").readlink() == Path("other")
 
 
+async def test_no_user_can_lead_a_write_into_the_folder_of_another(files: RootFiles, folder: Path) -> None:
+    (folder / "real").mkdir()
+    (folder / "link").symlink_to("real")
+    os.lchown(folder / "link", USER_ID, -1)
+    needed = NeededFile(path=f"{folder}/link/new/key", owner="root", mode="600", backup_number=1)
+    for call in (
+        lambda: files.examine(needed.path, ""),
+        lambda: files.place(needed, KEY),
+        lambda: files.place(replace(needed, is_folder=True), b""),
+        lambda: files.restore(needed),
+    ):
+        with pytest.raises(Refused, match=f"the link {folder}/link belongs neither to root nor"):
+            await call()
+    assert list_contents(folder / "real") == {}
+
+    for link_owner, folder_owner in ((USER_ID, USER_ID), (0, USER_ID)):
+        os.lchown(folder / "link", link_owner, -1)
+        os.chown(folder / "real", folder_owner, -1)
+        await files.place(needed, KEY)
+        assert (folder / "real/new/key").read_bytes() == KEY
+        await files.restore(needed)
+
+
 async def test_a_folder_stays_once_it_has_files(files: RootFiles, folder: Path) -> None:
     needed = NeededFile(path=str(folder / "data"), is_folder=True, owner="nobody", backup_number=1)
     await files.place(needed, b"")
