@@ -34,6 +34,8 @@ class NodeScope(Immutable, kw_only=True):
     """The units of the other nodes on its host."""
     named_files: Sequence[FileSource] = ()
     default_files: Sequence[FileSource] = ()
+    only_program: str = ""
+    """If set, the logs of the node's other programs and of the kernel are left out."""
 
 
 class NodeSources(Immutable, kw_only=True):
@@ -84,6 +86,9 @@ async def discover_sources(host: LogHost, scope: NodeScope) -> NodeSources:
     journals = [JournalSource(_name_source(unit), unit.name) for unit in units]
     if journal_access:
         journals.append(JournalSource("kernel"))
+    if scope.only_program:
+        files = [file for file in files if file.program == scope.only_program]
+        journals = [journal for journal in journals if journal.program == scope.only_program]
     return NodeSources(
         files=[*files, *scope.default_files],
         journals=journals if journal_access else (),

@@ -1,6 +1,7 @@
 """nginx without an API: upstream blocks are read from its files, changed there, and loaded by a reload.
 
-It has no active health checks and no counters, so the servers' access logs count. Drain needs 1.29.6 or newer.
+It has no active health checks and no counters, so the servers' access logs and its own error log count.
+Drain needs 1.29.6 or newer.
 """
 
 import asyncio
@@ -28,6 +29,7 @@ from .certificates import list_certificate_permissions, read_offered_certificate
 from .configuration import ConfigManager, ConfigOnDisk, LineEditor, LineSelector, describe_files_pending_reload
 from .discovery import ConfigReader
 from .edits import format_server_line, require_valid_name, require_valid_weight
+from .error_log import ErrorLog
 from .process import PROCESS_PATTERN, NginxProcesses, NotRunningError, read_old_workers
 from .routing import BypassIndex
 from .upstreams import ServerLine, Upstream
@@ -75,7 +77,9 @@ class Nginx:
             host, shell, settings.program, settings.pid_file, sudo=settings.sudo, deadline_s=settings.deadline_s
         )
         self._commands = self._configuration.commands
-        self._clients = ClientCounter(_make_access_logs(settings, context))
+        units = next((node.service_units for node in context.lines if node.name == context.name), ())
+        self._error_log = ErrorLog(self._commands, units)
+        self._clients = ClientCounter(_make_access_logs(settings, context), self._error_log.errors)
         self._version: tuple[int, str] = (0, "")
         """The master process, and what `nginx -v` printed while it ran."""
         self._drain_refusals: dict[str, str] = {}
@@ -92,6 +96,8 @@ class Nginx:
                 if self._version[0] != process.master_pid:
                     self._version = process.master_pid, await self._configuration.read_version()
                 view = await self._make_view(process, config)
+            if self._settings.access_log:  # failures say little without the successes
+                self._error_log.start_read(view, config.routing)
             uneven = [name for name, block in config.upstreams.items() if block.sticky or block.hash_directive]
             return await self._clients.add_counters(view, uneven)
         except NotRunningError as problem:
@@ -203,6 +209,7 @@ class Nginx:
         return (*rules, *await self._clients.list_permissions())
 
     async def close(self) -> None:
+        await self._error_log.close()
         await self._clients.close()
 
     def _make_certificate_reader(self) -> CertificateReader:

@@ -99,9 +99,9 @@ async def read_old_workers(commands: CommandRunner, master_pid: int, addresses: 
             or (process.parent_pid == master_pid and process.title != WORKER_PROCESS_TITLE)
         )
     ]
-    connections = await count_connections(commands, old, [_add_port(address) for address in addresses])
+    connections = await count_connections(commands, old, [add_port(address) for address in addresses])
     return OldWorkers(process_ids=tuple(sorted(process.pid for process in old)), connections=connections)
 
 
-def _add_port(address: str) -> str:
+def add_port(address: str) -> str:
     return address if address.startswith("unix:") or split(address)[1] else f"{address}:{DEFAULT_PORT}"

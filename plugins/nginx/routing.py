@@ -10,7 +10,7 @@ from plugins._shared.web_servers.nginx_blocks import Block, Pass, list_blocks, l
 from .upstreams import DEFAULT_PORT, HTTPS_PORT, Upstream
 
 RELEVANT_FILE_PATTERN = re.compile(
-    r"stream|_pass|include|upgrade|worker_shutdown_timeout|\bmap\b|\bset\b", re.IGNORECASE
+    r"stream|_pass|include|upgrade|worker_shutdown_timeout|error_log|_next_upstream|\bmap\b|\bset\b", re.IGNORECASE
 )
 """What a file must contain to be parsed. That skips long lists of addresses or redirects."""
 VARIABLE_TARGET_PATTERN = re.compile(r"(?:\w+://)?(\$\w+)")
@@ -27,6 +27,10 @@ class Routing(Immutable, kw_only=True):
     used_upstreams: frozenset[str] = frozenset()
     direct_passes: tuple[tuple[str, str], ...] = ()
     """The directive and the address of each `proxy_pass` or similar that names no upstream."""
+    upstreams_without_retries: frozenset[str] = frozenset()
+    """Those for which a failed request is not repeated on another server."""
+    error_logs: tuple[str, ...] = ()
+    """The absolute paths of the error logs of the blocks that forward requests."""
     shutdown_timeout: str = ""
     """The value of `worker_shutdown_timeout`."""
 
@@ -42,11 +46,14 @@ def parse_routing(files: Mapping[str, str], upstreams: Collection[str]) -> Routi
     passes = [resolved for each in list_passes(blocks) for resolved in _resolve_variable(each, blocks)]
     pools = {each.pool for each in passes}
     direct = (each for each in passes if each.pool and each.pool not in upstreams)
+    logs = (words[0] for each in passes for words in each.block.find_arguments("error_log"))
     return Routing(
         stream_upstreams=frozenset(b.argument for b in blocks if b.name == "upstream" and b.is_inside("stream")),
         websocket_upstreams=frozenset(each.pool for each in passes if _passes_upgrades(each.block)),
         used_upstreams=frozenset(upstreams if "" in pools else pools),
         direct_passes=tuple(dict.fromkeys((each.directive, _get_address(each)) for each in direct)),
+        upstreams_without_retries=frozenset(each.pool for each in passes if not _has_retries(each)),
+        error_logs=tuple(dict.fromkeys(path for path in logs if path.startswith("/"))),
         shutdown_timeout=blocks[0].find_value("worker_shutdown_timeout"),
     )
 
@@ -100,6 +107,12 @@ def _resolve_variable(each: Pass, blocks: Sequence[Block]) -> Iterator[Pass]:
         for words in block.directives:
             if len(words) > 1 and (is_map or words[:2] == ["set", variable]):
                 yield Pass(each.directive, each.target.replace(variable, words[-1], 1), each.block)
+
+
+def _has_retries(each: Pass) -> bool:
+    directive = each.directive.replace("_pass", "_next_upstream")
+    [conditions, *_] = each.block.find_arguments(directive) or [["error"]]
+    return "error" in conditions and each.block.find_value(f"{directive}_tries") != "1"
 
 
 def _passes_upgrades(block: Block) -> bool:

@@ -6,6 +6,7 @@
    A buffered log shows this for the time up to its newest line.
 3. Otherwise, a server whose log is not counted may have no clients while a peer has some. Only a line of a client or a
    probe that is as recent as those of a counted log ends this doubt.
+4. The failures that only the load balancer has seen are added, if its plugin finds them.
 
 Example: the owner of the load balancer has disabled app3. Its log has only health checks, while app2 gets a request
 each second. After ten seconds, app3 has no clients.
@@ -16,6 +17,7 @@ import math
 import time
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import TypedDict
 
 from msgspec.structs import replace
@@ -47,10 +49,26 @@ class Counters(TypedDict):
     answers: api.AnswerCounters
 
 
+@dataclass
+class BalancerErrors:
+    """The failed and the repeated requests that a load balancer has logged itself. The totals only rise."""
+
+    by_server: defaultdict[str, api.Traffic] = field(default_factory=lambda: defaultdict(api.Traffic))
+    by_backend: defaultdict[str, api.Traffic] = field(default_factory=lambda: defaultdict(api.Traffic))
+    """Those for which it has found no server."""
+    problem: str = ""
+    """What is not counted, and why."""
+
+    @property
+    def count(self) -> int:
+        return sum(each.failed + each.retried for each in (*self.by_server.values(), *self.by_backend.values()))
+
+
 class ClientCounter:
     """Counts the clients of one load balancer. `logs` has the access log of each server, by the server's name."""
 
-    def __init__(self, logs: Mapping[str, AccessLog]) -> None:
+    def __init__(self, logs: Mapping[str, AccessLog], errors: BalancerErrors | None = None) -> None:
+        self._errors = errors or BalancerErrors()
         self._counters = {name: ServerCounter(log) for name, log in logs.items() if log.path}
         self._tasks = api.TaskOwner()
         self._reads: dict[str, asyncio.Task[None]] = {}
@@ -60,6 +78,7 @@ class ClientCounter:
         self._names_by_backend: defaultdict[str, set[str]] = defaultdict(set)
         """The servers of each backend, including those that have left, so that its totals never fall."""
         self._ready_since_s: dict[str, float] = {}
+        self._noted_failures: dict[str, api.Traffic] = {}
 
     async def add_counters(self, view: api.BalancerView, uneven_backends: Collection[str] = ()) -> api.BalancerView:
         """Return the view with the counters from the logs.
@@ -74,6 +93,7 @@ class ClientCounter:
         for entry in first_entries.values():
             pools[entry.backend].append(entry)
             self._note_state(entry, view)
+            self._note_explained_silence(entry)
         counted = {
             (entry.backend, entry.server): self._add_to_entry(entry, () if backend in uneven_backends else pool)
             for backend, pool in pools.items()
@@ -84,7 +104,7 @@ class ClientCounter:
             view.facts,
             backends=tuple(filter(None, routes)),
             is_counted_in_logs=True,
-            log_problem=next(filter(None, map(self._describe_gap, view.servers)), ""),
+            log_problem=next(filter(None, map(self._describe_gap, view.servers)), self._errors.problem),
             needs_more_readings=self._is_starting(reading),
         )
         servers = tuple(counted.get((entry.backend, entry.server), entry) for entry in view.servers)
@@ -113,7 +133,7 @@ class ClientCounter:
                     awaited.append(self._reads[name])
         if awaited:
             await asyncio.wait(awaited, timeout=READ_WAIT_S if before else FIRST_READ_WAIT_S)
-        line_count = sum(counter.line_count for counter in self._counters.values())
+        line_count = self._errors.count + sum(counter.line_count for counter in self._counters.values())
         if before and line_count == self._line_count:
             return before
         self._line_count = line_count
@@ -143,6 +163,17 @@ class ClientCounter:
         if entry.admin is not api.Admin.READY:
             self._ready_since_s[entry.server] = now_s
 
+    def _note_explained_silence(self, entry: api.PoolMember) -> None:
+        """Tell the counter of a server that is out of service, or fails, why its log may be silent."""
+        failures = self._errors.by_server[entry.server]
+        has_new_failures = failures != self._noted_failures.setdefault(entry.server, api.Traffic())
+        self._noted_failures[entry.server] = failures
+        if (counter := self._counters.get(entry.server)) and (has_new_failures or entry.admin is not api.Admin.READY):
+            counter.excuse_silence()
+
+    def _sum_outcomes(self, name: str) -> api.Traffic:
+        return self._counters[name].totals + self._errors.by_server[name]
+
     def _find_counter(self, entry: api.PoolMember) -> ServerCounter | None:
         counter = self._counters.get(entry.server)
         return counter if counter and not counter.problem else None
@@ -161,8 +192,8 @@ class ClientCounter:
 
     def _add_to_entry(self, entry: api.PoolMember, pool: Sequence[api.PoolMember]) -> api.PoolMember:
         entry = replace(entry, has_no_clients=self._has_no_clients(entry, pool))
-        if counter := self._find_counter(entry):
-            return replace(entry, **_make_counters(counter.totals))
+        if self._find_counter(entry):
+            return replace(entry, **_make_counters(self._sum_outcomes(entry.server)))
         if entry.has_no_clients or not self._may_have_no_clients(entry, pool):
             return entry
         return replace(entry, unseen_clients_reason=self._get_problem(entry))
@@ -198,7 +229,7 @@ class ClientCounter:
         names.update(entry.server for entry in pool if entry.server in self._counters)
         if not any(map(self._find_counter, pool)):
             return None
-        totals = sum((self._counters[name].totals for name in names), api.Traffic())
+        totals = sum(map(self._sum_outcomes, names), self._errors.by_backend[backend])
         is_complete = not any(map(self._describe_gap, pool))
         return api.BalancerRoute(name=backend, has_response_counters=is_complete, **_make_counters(totals))
 
@@ -208,5 +239,7 @@ def _make_counters(totals: api.Traffic) -> Counters:
         requests=totals.answered,
         errors=totals.failed,
         arrivals=totals.answered + totals.abandoned,
-        answers=api.AnswerCounters(redirects=totals.redirected, refusals=totals.refused, aborts=totals.abandoned),
+        answers=api.AnswerCounters(
+            redirects=totals.redirected, refusals=totals.refused, aborts=totals.abandoned, retries=totals.retried
+        ),
     )

@@ -4,6 +4,7 @@ Invariant: a log counts only while it shows the present. Otherwise the server is
 
 1. Most of the new lines must be in the combined format. Without a user agent, probes would pass for clients.
 2. The newest line must be recent. Health checks never stop, so a silent log is buffered, rotated away, or a wrong one.
+   Not every check is logged, so a log that was counted may be silent while its server is out of service, or fails.
 3. Lines that were there at the first read, or that end such a silence, are old, and are not added.
 4. Late lines still show whether clients came at their time.
 5. A line that may be that of a client is never left out. If its site is unknown, or if lines in another format could
@@ -55,6 +56,7 @@ class ServerCounter:
         """Whether the only problem of the log is the age of its lines."""
         self._problem = UNREAD_PROBLEM
         self._read_s = -math.inf
+        self._excused_s = -math.inf
         self._retry_pause_s = 1.0
         self._is_current = False
         """Whether the last read found the known format and a recent line (rules 1 and 2 of this module)."""
@@ -73,6 +75,11 @@ class ServerCounter:
     def count_client_seconds(self, since_s: float, until_s: float) -> int:
         """Count the seconds of this period in which the server answered a client, at most CLIENT_MEMORY_S ago."""
         return sum(since_s < each + self._clock_offset_s <= until_s for each in self._client_times)
+
+    def excuse_silence(self) -> None:
+        """Note that the server has nothing to log now (rule 2 of this module)."""
+        if self.line_count:
+            self._excused_s = time.monotonic()
 
     async def read(self) -> None:
         """Read the new lines, and add them to the totals. A failed read becomes the `problem`, and is not raised."""
@@ -131,7 +138,7 @@ class ServerCounter:
         """
         is_first_read = now_s - self._read_s > MAX_READ_PAUSE_S
         was_current = self._is_current
-        has_recent_line = now_s - self.complete_until_s <= MAX_SILENCE_S
+        has_recent_line = now_s - max(self.complete_until_s, self._excused_s) <= MAX_SILENCE_S
         self._is_current = _has_known_format(lines) and has_recent_line
 
         problem = self._find_content_problem(lines, now_s)

@@ -274,3 +274,17 @@ async def test_another_site_in_the_log_is_left_out_by_its_name(tmp_path: Path) -
     log = AccessLog(CommandRunner(LocalShell(), 20.0, host="app1"), str(path), "/health", ["blog.example.com:443 "])
     lines = await NewLineReader(log).read()
     assert (lines.known_count, lines.served, lines.failed) == (2, 1, 0)
+
+
+@pytest.mark.parametrize("was_counted", [True, False])
+async def test_a_server_without_work_may_be_silent_if_its_log_was_counted(tmp_path: Path, was_counted: bool) -> None:
+    path = tmp_path / "access.log"
+    counter = await start_counter(path)
+    append(path, *[make_line()] * was_counted)
+    await counter.read()
+    counter.complete_until_s -= 100
+    counter.excuse_silence()
+    await counter.read()
+    append(path, make_line(500))
+    await counter.read()
+    assert (counter.problem is None, counter.totals.failed) == (was_counted, was_counted)
