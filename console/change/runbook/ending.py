@@ -75,7 +75,8 @@ class RunbookEnding:
         skipped = f"Skipped: {', '.join(progress.skipped_work)}" if progress.skipped_work else None
         missed = describe_missed_targets(progress, self._context.session.snapshot)
         files = list_differing_files(progress, self._context.session.snapshot)
-        reasons = tuple(filter(None, (skipped, missed, *files, *self._trials.describe_doubts().values())))
+        probe = self._trials.describe_failing_probe()
+        reasons = tuple(filter(None, (skipped, missed, *files, *self._trials.describe_doubts().values(), probe)))
         reasons += tuple(progress.machines.list_doubts())
         if self._trials.has_lasting_doubt:
             reasons += (f"Not proved: {UNDECIDED_REFUSALS_REASON}",)

@@ -276,6 +276,7 @@ class RunbookRun:
         """Wait until the last servers have served, and take out one that fails. Raises RunStopped."""
         stage = self._stage
         await stage.trials.wait_for_results(lambda: stage.cancelled)
+        await stage.trials.wait_for_probes(lambda: stage.cancelled or self.progress.is_rolling_back)
         async for event in stage.trial_repair.take_failing_servers_out():
             yield event
         results = stage.trial_repair.pop_results()

@@ -640,8 +640,15 @@ class StageRunner:
                 raise StageError(f"{problem}. Check what it has done; a retry starts it a second time")
             raise StageError(f"the command was probably not started: {start.message}. A retry starts it")
         run = self._session.resume(run_id, Confirmation(self._progress.reason, plan.cluster), plan)
-        async for event in self._follow_change(task, target, run, is_new=False):
-            yield event
+        try:
+            async for event in self._follow_change(task, target, run, is_new=False):
+                yield event
+        except StageError:
+            has_succeeded = self._list_begun_commands(task, target)[0].verified_step_count == len(plan.steps)
+            if not (self._progress.is_rolling_back and has_succeeded):
+                raise
+            # Failing clients are the reason for a rollback, and must not hold it up.
+            await self.close_commands("its runbook is rolled back")
 
     async def _prepare_downtime(self, task: StageTask) -> None:
         """Prepare a stage of a downtime. Raises StageError without the consent.

@@ -8,9 +8,10 @@
 6. While majority writes wait for a stopped member, errors say nothing about a server. A wait would prolong them.
 7. Errors that are too few for one period are added up, and compared with the servers that the run has not changed.
 8. Refusals that stay undecided for long stop the run, or leave it incomplete. They would later count as usual.
+9. While probes keep failing, the run is not done, although no server may be known as their cause.
 
 In `cluster/availability`, returned_server.py says what the requests of a period show, and rare_errors.py has rule 7.
-failed_trial.py acts on a failure.
+probe_failures.py has rule 9, and failed_trial.py acts on a failure.
 
 Example: app1 has returned and served. During the drain of app2 it fails 9 of 30 requests, and then 6 of 6.
 """
@@ -26,6 +27,7 @@ from console.change.runbook.cluster_state import SERVING_STATE
 from console.change.runbook.context import RunbookContext
 from console.change.runbook.error import StageError
 from console.change.runbook.operator import StageTask, find_task
+from console.change.runbook.probe_failures import MAX_CLEARING_WAIT_S, ProbeFailures
 from console.cluster.availability.rare_errors import RareErrorDetector
 from console.cluster.availability.regression import ServiceOutcomes
 from console.cluster.availability.requests import has_undecided_refusals
@@ -108,6 +110,7 @@ class ServerTrials:
         self._doubt_began_s = -inf
         self._doubt_seen_s = -inf
         self._context = context
+        self._probe_failures = ProbeFailures(context.session.snapshot)
         self._trials: dict[str, _Trial] = {}
         self._changing_server = ""
         self._shown_doubts: dict[str, str] = {}
@@ -133,6 +136,7 @@ class ServerTrials:
         earlier = self._trials
         self._trials = {name: earlier.get(name) or _Trial(ReturnedServer(name=name, before=snapshot)) for name in names}
         self._follow_refusals(snapshot)
+        self._probe_failures.add(snapshot)
         for name, trial in self._trials.items():
             if name in self.failures or name in self._accepted_names:
                 continue
@@ -201,6 +205,19 @@ class ServerTrials:
             return not any(trial.rare_errors.is_undecided(time.monotonic()) for trial in open_trials)
 
         await wait_until(is_decided, MAX_DOUBT_WAIT_S, interval_s=READ_INTERVAL_S)
+
+    async def wait_for_probes(self, is_cancelled: Callable[[], bool]) -> None:
+        """Wait until the failures of probes have ended, or have had their time (rule 9)."""
+
+        def is_decided() -> bool:
+            self.judge()
+            return is_cancelled() or bool(self.failures) or not self.describe_failing_probe()
+
+        await wait_until(is_decided, MAX_CLEARING_WAIT_S, interval_s=READ_INTERVAL_S)
+
+    def describe_failing_probe(self) -> str | None:
+        """Return a sentence on a probe that has just failed while a changed server is in service; otherwise None."""
+        return self._probe_failures.describe() if self._trials else None
 
     async def check_before(self, task: StageTask, is_cancelled: Callable[[], bool], *, is_accepted: bool) -> None:
         """Wait until the returned servers have served, before a stage that may take a node out (rule 1).

@@ -140,7 +140,7 @@ class ClientImpact(Immutable, kw_only=True):
             counted += f", {waiting} still waiting" if waiting else ""
         if self.outage and not (self.probes.failed or (self.requests and self.requests.failed)):
             failure = f"not served for a time ({self.outage})"
-            counted = f"{failure}; counted by the load balancers: {counted}" if counted else failure
+            counted = f"{failure}; in the counters: {counted}" if counted else failure
         if requests := add_probe_failures(counted, self.requests or Traffic(), self.probes):
             yield requests
         if self.slow_period:
@@ -183,7 +183,7 @@ def add_probe_failures(text: str, counted: Traffic, probes: Traffic) -> str:
     failures = f"{probes.failed} of {pluralize(probes.answered, 'test request')} to the site failed"
     if counted.failed:
         return f"{text}; {failures}"
-    return f"{failures}; counted by the load balancers: {text}" if counted.answered else failures
+    return f"{failures}; in the counters: {text}" if counted.answered else failures
 
 
 def read_service(snapshot: Snapshot) -> ServiceReading:

@@ -62,7 +62,7 @@ def step_down(session: Session) -> Run:
         ({"probes": Traffic(succeeded=5)}, ""),
         (
             {"requests": Traffic(succeeded=11), "probes": Traffic(succeeded=2, failed=9)},
-            "9 of 11 test requests to the site failed; counted by the load balancers: none of 11 requests failed",
+            "9 of 11 test requests to the site failed; in the counters: none of 11 requests failed",
         ),
         ({"missing_data_notes": ("lb1 has no counters",)}, "requests not counted: lb1 has no counters"),
     ],

@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 
+from console import api
 from console.change.engine.service_guard import RECOVERY_TIMEOUT_S
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion
+from console.change.runbook.operator import CONTINUE_CHOICE, Answer, RunbookEvent, StageQuestion
 from console.change.runbook.report_reader import read_report
 from console.cluster.snapshot import Admin
 from tests.change.engine.runs import finish, start_as_person
@@ -19,7 +20,7 @@ from tests.change.runbook.commands import INSTALL, simulate_hosts
 from tests.change.runbook.operator import Says, begun, followed, told
 from tests.change.runbook.test_commands import install_runbook
 from tests.change.sharing.colleagues import CLUSTER, open_console, take_over
-from tests.memory import World
+from tests.memory import MemoryProbe, World
 from tests.memory import world as find_world
 
 pytestmark = pytest.mark.virtual_time(step_s=0.25)
@@ -257,3 +258,46 @@ async def test_refusals_that_stay_undecided_for_long_stop_a_run(
             run, moments = await followed(await begun(session, Says(), make_runbook(*stages)))
         assert (run.progress.outcome, list_states(world)) == (outcome, [IN, IN, IN])
         assert ("refuse more requests than the site did before" in moments[-1].message) is (outcome == "stopped")
+
+
+@pytest.mark.parametrize(("failure_count", "outcome"), [(1, "done"), (inf, "incomplete")])
+async def test_a_run_is_not_done_while_probes_fail_now_and_then(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, failure_count: float, outcome: str
+) -> None:
+    failure_times_s: list[float] = []
+
+    async def look(probe: MemoryProbe, *_: str) -> api.ProbeReply:
+        is_due = len(failure_times_s) < failure_count and time.monotonic() - max(failure_times_s, default=-inf) > 7
+        if is_due and run and "app3" in run.progress.changed_at_by_target:
+            failure_times_s.append(time.monotonic())
+            return api.ProbeReply(status=502, failure=api.ProbeFailure.ERROR, reason=api.Reason("HTTP 502"))
+        return api.ProbeReply(status=200, latency_ms=1.0)
+
+    monkeypatch.setattr(MemoryProbe, "look_at", look)
+    run = None
+    probe = f'[[probes]]\nname = "site"\nplugin = "memory"\nworld = "{tmp_path.name}"\n'
+    async with memory_session(tmp_path, name=tmp_path.name, more=probe) as (session, _):
+        run = await begun(session, Says(), make_runbook(MAINT, READY))
+        _, moments = await followed(run)
+    assert (bool(failure_times_s), run.progress.outcome) == (True, outcome)
+    assert ("Test requests to site keep failing" in moments[-1].message) is (outcome == "incomplete")
+
+
+async def test_clients_that_fail_after_a_command_do_not_hold_up_its_rollback(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def fails(name: str) -> bool:
+        return bool(hosts.started) and world.get_admin_states("app1") == OUT
+
+    def solve(question: StageQuestion) -> Answer:
+        if "unwind" in question.choices:
+            return Answer(choice="unwind")
+        return Answer(choice=CONTINUE_CHOICE if question.regressions else "stop")
+
+    hosts = simulate_hosts(monkeypatch)
+    operator = Says(solved=solve)
+    async with memory_session(tmp_path) as (session, world), send_traffic(session, world, fails, 1, 0.25):
+        run, _ = await followed(await begun(session, operator, INSTALL))
+    assert [each.task.key for each in operator.problems if not each.regressions] == ["1/app1/2"]
+    assert (run.progress.outcome, list_states(world)) == ("unwound", [IN, IN, IN])
+    assert [command.argv[0] for command in hosts.started] == ["install", "rm"]
