@@ -2,7 +2,7 @@
 
 from plugins.mongodb.survey import ReplicaSetSurvey
 
-from . import application, balancers, flags, members, names
+from . import access_logs, application, balancers, flags, members, names
 from .inventory import InventoryReader
 
 
@@ -12,8 +12,8 @@ class Survey:
     read_balancers = staticmethod(balancers.read_balancers)
     read_peers = staticmethod(balancers.read_peers)
     read_application = staticmethod(application.read_application)
-    find_access_log = staticmethod(flags.find_access_log)
-    propose_flags = staticmethod(flags.propose_flags)
+    find_access_log = staticmethod(access_logs.find_access_log)
+    describe_flag_setup = staticmethod(flags.describe_flag_setup)
     check_flag_path = staticmethod(flags.check_flag_path)
     read_member_tls = staticmethod(members.read_member_tls)
     read_local_authorities = staticmethod(members.read_local_authorities)

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from console import api
 from console.config.files import GLOB_SCRIPT
 from console.ports.plugins import PluginLoader
-from plugins._discovery.flags import FIND_LOG_SCRIPT
+from plugins._discovery.access_logs import SORT_SCRIPT
 from plugins._discovery.inventory.installations import FIND_PASSWORK_SCRIPT
 from plugins._discovery.names import LOOKUP_SCRIPT
 from plugins.mongodb.survey import ReplicaSetSurvey
@@ -63,7 +63,7 @@ class SimulatedHost:
             "-l env": "",
             "LC_ALL=C true": "",
             GLOB_SCRIPT: "",
-            FIND_LOG_SCRIPT: self.access_log,
+            SORT_SCRIPT: self.access_log,
             "ss -Hltnep": self.listeners,
             f"getent ahosts -- {self.name}": self.ip,
             "ip -o": f"2: eth0    inet {self.ip}/24",

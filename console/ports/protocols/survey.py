@@ -31,11 +31,11 @@ class SurveysHosts(Protocol):
     async def read_application(self, shell: Shell, inventory: Inventory) -> WrittenApplication:
         """Return the settings of the application, without its database login."""
 
-    async def find_access_log(self, shell: Shell, inventory: Inventory) -> str:
-        """Return the path of the web server's log of requests; empty if none is found."""
+    async def find_access_log(self, shell: Shell, inventory: Inventory) -> tuple[str, str]:
+        """Return the path of a server's log of requests, empty if none is found; and a doubt, or why there is none."""
 
-    async def propose_flags(self, shell: Shell, inventory: Inventory, path: str) -> tuple[Mapping[str, str], str]:
-        """Return settings for the plugin FLAG_PLUGIN, and what to do on this server so that a flag fails this path."""
+    def describe_flag_setup(self, inventory: Inventory, path: str) -> str:
+        """Return what to do on this server so that a flag of the plugin FLAG_PLUGIN fails this path."""
 
     def check_flag_path(self, path: str) -> None:
         """Raise ValueError if a flag cannot be used with this checked path."""

@@ -218,6 +218,8 @@ class Inventory(Immutable, kw_only=True):
     """Whether it has a service for the application's scheduled tasks."""
     notes: tuple[str, ...] = ()
     """What could not be found, and why."""
+    logs: tuple[str, ...] = ()
+    """The log files of the services that get a server's requests, beginning with the service on its port."""
 
 
 class ReadsInventory(Protocol):

@@ -6,6 +6,7 @@ from http import HTTPStatus
 from inspect import signature
 
 from console.base.system.tasks import run_together
+from console.base.system.waiting import wait_until
 from console.base.values.address import split
 from console.base.values.reason import TUNNEL_FAILURES, Reason, ReasonCode, classify
 from console.base.values.times import format_date
@@ -53,6 +54,14 @@ The first deadlines may include the login to its host, which takes seconds throu
 """
 SETUP_TIMEOUT_S = 30.0
 """The time limit for a test of the setup, which includes the login to a host and several commands there."""
+LOG_WAIT_S = 4.0
+LOG_INTERVAL_S = 1.0
+"""How long and how often access logs are read. After a silence, a log counts once two reads have found new lines."""
+LOG_RISK = "a release that passes its health check but fails requests is not noticed"
+LOG_FIX = (
+    "Set `access_log` in [[balancers]] to the log in which each server writes its requests, in the combined format "
+    "and without a buffer. If it is that log, repeat this test while the site has clients"
+)
 LASTING_FIX = (
     "Grant what `watchkeeper config roles` prints. To leave the file alone, set `persist = false` in [safety] instead"
 )
@@ -84,8 +93,8 @@ def make_server_and_balancer_tests(
     return [
         *(runner.run(node.name, "health", partial(_check_health, plugins, node)) for node in servers),
         *(
-            _test_balancer(runner, name, port, apps, views, persists=file.table.safety.persist)
-            for name, port in plugins.balancers.items()
+            _test_balancer(runner, name, plugins, apps, views, persists=file.table.safety.persist)
+            for name in plugins.balancers
         ),
         *(runner.run(f"journal copy {name}", "answers", partial(_check_copy, port)) for name, port in copies),
         *(
@@ -123,13 +132,14 @@ async def _check_health(plugins: PluginInstances, node: NodeLine) -> str:
 async def _test_balancer(
     runner: ConnectionTester,
     name: str,
-    port: BalancerPort,
+    plugins: PluginInstances,
     nodes: NodeIndex,
     others: list[BalancerView],
     *,
     persists: bool,
 ) -> None:
     """Run the tests of one load balancer. `others` are the load balancers that were tested before."""
+    port = plugins.balancers[name]
     if supports(port, KeepsFlags):
         tests = [
             (node.name, *test) for node in nodes if not node.spare for test in port.list_setup_tests(node.name).items()
@@ -145,6 +155,8 @@ async def _test_balancer(
         await runner.run(name, "servers", partial(_check_servers, view, nodes))
         if view.writable and view.pools:
             await runner.run(name, "reloads", partial(_check_changes_last, port, view, persists), SETUP_TIMEOUT_S)
+        if view.facts.is_counted_in_logs or view.facts.log_problem:
+            await runner.run(name, "access log", partial(_check_logs, plugins, port, view, nodes), SETUP_TIMEOUT_S)
 
 
 async def _check_setup(test: Callable[[], Awaitable[Verification]]) -> str:
@@ -199,6 +211,28 @@ async def _check_changes_last(port: BalancerPort, view: BalancerView, persists: 
     if cause.code is not ReasonCode.CONFIGURATION or not cause.fix:
         raise CheckWarned(f"a reload reverts {changes}: {cause}", LASTING_FIX)
     raise CheckWarned(f"a reload reverts {changes}: {cause.problem}", cause.fix[0].upper() + cause.fix[1:])
+
+
+async def _check_logs(plugins: PluginInstances, port: BalancerPort, view: BalancerView, nodes: NodeIndex) -> str:
+    """Test that the access log of each server in service shows the present.
+
+    A quiet site writes no lines, so health checks are sent meanwhile.
+    """
+
+    async def look_after_requests() -> BalancerView:
+        checks = ((node, plugins.get_health_check(node.name)) for node in nodes if not node.spare)
+        await run_together(*(check.look(node.name, node.address, node.check_port) for node, check in checks if check))
+        return await port.look()
+
+    if view.facts.is_counted_in_logs and view.facts.log_problem:
+        view = await wait_until(
+            look_after_requests, LOG_WAIT_S, holds=lambda new: not new.facts.log_problem, interval_s=LOG_INTERVAL_S
+        )
+    if view.health is not Health.UP:
+        raise CheckSkipped(f"not tested: {view.reason}")
+    if problem := view.facts.log_problem:
+        raise CheckWarned(f"clients are not counted, so {LOG_RISK}: {problem}", LOG_FIX)
+    return "the log of each server in service shows requests"
 
 
 async def _check_backends(view: BalancerView) -> str:

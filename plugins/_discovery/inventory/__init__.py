@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from console import api
+from plugins._discovery.access_logs import list_logs
 from plugins._shared.containers import podman_version
 from plugins._shared.host.cgroups import get_effective_size
 from plugins._shared.host.node_commands import CommandRunner
@@ -87,6 +88,7 @@ class InventoryReader:
             application_settings=installation,
             runs_background_tasks=any(service.runs_cron for service in services),
             notes=(*notes, *file_notes),
+            logs=await list_logs(privileged, server.request_path, installation.get("directory", "")),
         )
 
 

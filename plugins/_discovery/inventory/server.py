@@ -18,6 +18,8 @@ class ServerServices(api.Immutable, kw_only=True):
     """Why an operator should choose the application."""
     proposal: tuple[str, ...] = ()
     """The names that are used for the application unless the operator chooses others."""
+    request_path: Sequence[Service] = ()
+    """The services that get its requests, beginning at its port. Empty if the one on that port is only a guess."""
 
 
 def choose_services(trace: Trace, services: Sequence[Service], chosen: Sequence[str]) -> ServerServices:
@@ -53,6 +55,7 @@ def choose_services(trace: Trace, services: Sequence[Service], chosen: Sequence[
         application=main,
         doubt=doubt,
         proposal=tuple(each.name for each in applications),
+        request_path=() if trace.is_guessed else list(dict.fromkeys((*in_front, *applications))),
     )
 
 

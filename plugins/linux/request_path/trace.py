@@ -33,6 +33,8 @@ class Trace(api.Immutable, kw_only=True):
     doubt: str
     candidates: Sequence[Service]
     unowned_addresses: Sequence[str]
+    is_guessed: bool = False
+    """Whether the path begins at a web server that was not seen on the port."""
 
 
 async def trace_requests(
@@ -53,13 +55,15 @@ async def trace_requests(
     connections = await commands.read_fact(Connections(tuple(sorted(all_ports))))
     tracer = _Tracer(host, engine, connections, await _list_database_users(host, connections, database_ports))
     web_servers = list(filter(find_web_server, preferred))
+    is_guessed = False
     for port in ports:
         owner = await host.find_owner(Address(port=port)) or Owner(listener=Address(port=port))
         seen = owner.services or owner.candidates
         first = seen if len(seen) == 1 else web_servers
         if len(first) == 1:
+            is_guessed = is_guessed or first[0] not in seen
             await tracer.follow(Owner(services=first, listener=owner.listener, socket_unit=owner.socket_unit))
-    return tracer.conclude()
+    return tracer.conclude(is_guessed=is_guessed)
 
 
 async def _list_database_users(
@@ -112,7 +116,7 @@ class _Tracer:
                     self._note_unknown_owner(service, following)
                 await self.follow(following)
 
-    def conclude(self) -> Trace:
+    def conclude(self, *, is_guessed: bool) -> Trace:
         visited = list(dict.fromkeys(service for service, _ in self._visited))
         ends = [each for each in visited if each not in self._proxies or each in self._database_users]
         proxies = [each for each in visited if each not in ends]
@@ -130,6 +134,7 @@ class _Tracer:
             doubt=api.clean("; ".join(dict.fromkeys(doubts)), 500),
             candidates=list(dict.fromkeys(candidates)) if doubts else [],
             unowned_addresses=[str(owner.listener) for owner in self._unknown_owners if owner.is_listening],
+            is_guessed=is_guessed,
         )
 
     async def _list_next_owners(self, service: Service, listener: Address) -> list[Owner]:

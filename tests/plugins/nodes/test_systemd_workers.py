@@ -62,7 +62,7 @@ def test_only_files_that_are_written_as_logs_are_listed(tmp_path: Path) -> None:
     setup = f"exec 9>&1 2>/dev/null {redirects}; rm deleted.log; echo $$ >cgroup.procs"
     argv = ["sh", "-c", f'{setup}; sh -c "$1" sh shop >&9 & wait', "sh", f"systemctl() {{ echo /; }}\n{script}"]
     lines = subprocess.check_output(argv, cwd=tmp_path, text=True).splitlines()
-    assert sorted(lines) == [f"log\t{tmp_path}/an error.log", f"log\t{tmp_path}/output"]
+    assert sorted(lines) == [f"log\t{tmp_path}/an error.log", f"log\t{tmp_path}/output", "seen\tyes"]
 
 
 def test_one_reading_shows_only_that_all_workers_are_newer_than_their_manager() -> None:

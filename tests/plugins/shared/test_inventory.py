@@ -1,15 +1,12 @@
 """What `init` concludes from the answers of hosts that differ from the booted ones."""
 
 import json
-from pathlib import Path
 from typing import Any, cast
 
 import pytest
 
 from console import api
-from plugins._discovery.flags import find_access_log
 from plugins._discovery.inventory import InventoryReader
-from plugins._shared.host.local import LocalShell
 from tests.plugins.shared.scripted_shell import ScriptedShell
 
 NGINX_DUMP = "# configuration file /nginx.conf:\nserver { listen 443; fastcgi_pass 10.88.0.2:9000; }"
@@ -133,11 +130,3 @@ async def test_the_configuration_file_of_a_container_is_named_by_its_path_on_the
     container = json.dumps(["/db", "mongo:8.0", {}, ["mongod", "-f", "/conf/mongod.conf"], mounts, {}, 0, 0, 0, {}])
     answers = {"docker ps": "1", "docker inspect": container, "/srv/conf/mongod.conf": "storage: {dbPath: /data}"}
     assert (await read("member", 27017, answers)).settings["config_path"] == "/srv/conf/mongod.conf"
-
-
-async def test_the_access_log_of_the_docker_build_is_found(tmp_path: Path) -> None:
-    log = tmp_path / "log/nginx/access.log"
-    log.parent.mkdir(parents=True)
-    log.touch()
-    inventory = api.Inventory(application_settings={"directory": str(tmp_path)})
-    assert await find_access_log(LocalShell(), inventory) == str(log)

@@ -1,6 +1,7 @@
 """The steps of `init`, and the operator's corrections. Nothing is written before the result is accepted."""
 
 import re
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -9,6 +10,7 @@ import click
 import msgspec
 
 from console.base.secrets import Secret
+from console.base.values.text import join_names
 from console.cli.common.blocking import run_blocking
 from console.cli.common.settings import UsageError
 from console.cli.setup.backends import ask_for_backends
@@ -36,6 +38,10 @@ URL_QUESTION = "Public URL that clients use (Enter: none)"
 WRITE_PROBE_QUESTION = "Test writes regularly, with one small document in the database `watchkeeper`"
 TOKEN_QUESTION = "Token of the health check (saved in a file that only you can read)"
 DOMAIN_QUESTION = "Failure domains, such as `db1,app1=rack-a db2=rack-b` (Enter: skip)"
+UNCOUNTED_RISK = "a release that passes its health check but fails requests is not noticed"
+LOG_FIX = (
+    "set `access_log` in [[balancers]] to the log in which each server writes its requests, in the combined format"
+)
 
 
 class Survey:
@@ -125,7 +131,7 @@ class Survey:
         template = await settings.add_hosts(site, name_servers(site, template))
         template = await settings.add_health_check(site, template, applications)
         if not template.is_balancer_managed:
-            template = await add_flag_settings(site, template)
+            template = add_flag_settings(site, template)
         template = await add_access_log(site, template)
         public_name = next(filter(None, (found.public_name for found in applications.values())), "")
         return await add_probes(template, public_name, tries_balancers=self._answers.may_search)
@@ -182,16 +188,37 @@ async def add_access_log(site: Site, template: InitTemplate) -> InitTemplate:
     if not any(config.needs_access_logs for _, _, config in template.balancers):
         return template
     hosts = site.list_hosts("app")
-    paths = set()
+    found: dict[str, tuple[str, str]] = {}
     for host in hosts:
-        inventory = site.inventories.get(host.name, Inventory())
-        paths.add(await site.read(host, partial(site.reader.find_access_log, inventory=inventory), ""))
-    if len(paths) != 1 or "" in paths or len({host.destination for host in hosts}) < len(template.servers):
-        site.notes.append("Clients are not measured until `access_log` in [[balancers]] names the log of the servers")
+        find = partial(site.reader.find_access_log, inventory=site.inventories.get(host.name, Inventory()))
+        found[host.name] = await site.read(host, find, ("", ""))
+    problem = _find_log_problem(found)
+    if not problem and len({host.destination for host in hosts}) < len(template.servers):
+        problem = "not every server has a machine of its own"
+    if problem:
+        site.notes.append(f"clients are not counted ({problem}), so {UNCOUNTED_RISK}: {LOG_FIX}")
         return template
-    setting = {"access_log": paths.pop()}
+    [path] = {path for path, _ in found.values()}
+    site.facts["app"].append(f"access log {path}, to count clients")
+    if doubt := next((f"{name}: {doubt}" for name, (_, doubt) in found.items() if doubt), ""):
+        site.notes.append(
+            f"clients may not be counted ({doubt}), and then {UNCOUNTED_RISK}: "
+            "run `watchkeeper config test` while the site has clients"
+        )
+    setting = {"access_log": path}
     balancers = []
     for name, plugin, config in template.balancers:
         settings = {**config.settings, **setting} if config.needs_access_logs else config.settings
         balancers.append((name, plugin, msgspec.structs.replace(config, settings=settings)))
     return replace(template, balancers=balancers)
+
+
+def _find_log_problem(found: Mapping[str, tuple[str, str]]) -> str | None:
+    """Why no single path fits all servers; None if one does. `found` has the path and the doubt of each server."""
+    if missing := {name: doubt for name, (path, doubt) in found.items() if not path}:
+        reasons = (f"{name}: {doubt}" for name, doubt in missing.items() if doubt)
+        return next(reasons, f"no access log was found on {join_names(missing)}")
+    paths = sorted({path for path, _ in found.values()})
+    if len(paths) > 1:
+        return f"the servers write different logs: {join_names(paths)}"
+    return None if paths else "no server was read"

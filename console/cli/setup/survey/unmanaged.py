@@ -1,6 +1,5 @@
 """The first two tiers if the load balancer cannot be entered: the operator names the servers, and they get flags."""
 
-from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 from urllib.parse import urlsplit
@@ -23,7 +22,6 @@ SERVER_QUESTION = "All application servers, as for `ssh` (Enter: quit)"
 SERVER_PLACEHOLDER = "server"
 DEFAULT_CHECK_URL = "http://SERVER/health"
 CHECK_QUESTION = f"URL that the load balancer checks on each server (Enter: {DEFAULT_CHECK_URL})"
-UNREAD_PROPOSAL: tuple[Mapping[str, str], str] = {}, ""
 CHECK_SETTINGS = ("scheme", "host", "ca_file", "certificate_sha256")
 """The settings that are copied from the health check, because the checked URL is requested in the same way."""
 
@@ -49,24 +47,23 @@ def find_named_servers(site: Site, template: InitTemplate, answers: Answers) -> 
             for host in hosts
         ),
         needs_sudo=not all(host.is_root for host in hosts),
+        needs_access_logs=True,
     )
     name = make_unique_name(IMPLICIT_BALANCER_NAME, dict.fromkeys(site.hosts, 1))
     template = replace(template, balancers=[(name, FLAG_PLUGIN, config)], is_balancer_managed=False)
     return template, run_blocking(read_applications(site))
 
 
-async def add_flag_settings(site: Site, template: InitTemplate) -> InitTemplate:
+def add_flag_settings(site: Site, template: InitTemplate) -> InitTemplate:
     """The template with the rest of the plugin's table, and with what the operator must do on the servers."""
     [(name, plugin, config)] = template.balancers
     health = template.shared_health_check
     settings = {**config.settings, **{key: health[key] for key in CHECK_SETTINGS if key in health}}
     names_by_text: dict[str, list[str]] = {}
     for host in site.list_hosts("app"):
-        propose = partial(site.reader.propose_flags, inventory=site.inventories[host.name], path=str(settings["path"]))
-        found, text = await site.read(host, propose, UNREAD_PROPOSAL)
-        settings = {**settings, **found}
+        text = site.reader.describe_flag_setup(site.inventories[host.name], str(settings["path"]))
         names_by_text.setdefault(text, []).append(host.name)
-    steps = (f"To drain {join_names(names)}, do this there.\n{text}" for text, names in names_by_text.items() if text)
+    steps = (f"To drain {join_names(names)}, do this there.\n{text}" for text, names in names_by_text.items())
     balancer = name, plugin, msgspec.structs.replace(config, settings=settings)
     return replace(template, balancers=[balancer], instructions="\n".join(steps))
 

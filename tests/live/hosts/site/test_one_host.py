@@ -91,5 +91,6 @@ def test_one_command_and_four_answers_lead_to_the_dashboard(
         alice.run_script(f"! grep -rsF -e {password} .config .local/state")
     type_line(alice, "watchkeeper config test", PASSWORDS)
     if variant != "containers":
-        assert "to do" not in dialogue
+        has_no_counters = variant == "nginx"  # the servers have `access_log off`
+        assert dialogue.count("to do") == dialogue.count("to do: clients are not counted") == int(has_no_counters)
         record_property("requests", run_main_actions(site, alice))
