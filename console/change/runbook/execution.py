@@ -422,6 +422,8 @@ class RunbookRun:
         for key, target, plan in newest:
             if DOWNTIME_PARAMETER in plan.parameters and has_reached_return(self.progress):
                 continue  # a server that is in service again has only anticipated its stage
+            if plan.effect.returns_to_service and snapshot.find_hold(target):
+                continue  # an operator has taken it out since, which lasts until someone ends it
             if reason := explain_reverted_change(plan, self.progress, snapshot, since_s):
                 stages = self._list_repeated_stages(key)
                 await self._context.record(

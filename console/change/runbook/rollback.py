@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import dropwhile
 
 from msgspec.structs import replace
 
@@ -111,9 +112,18 @@ def list_newest_changes(progress: RunbookProgress, records: Sequence[Record]) ->
     work_ids = {run.run_id for run in runs if run and run.action in WORK_ACTIONS}
     changes = {target: (key, id) for (key, target), id in progress.action_run_ids.items() if id not in work_ids}
     for target, (key, id) in changes.items():
-        if (run := find_run(records, id)) and run.outcome.is_completed:
+        if (run := find_run(records, id)) and run.outcome.is_completed and not _is_reversed(progress, key, target):
             with suppress(PlanDecodeError):
                 yield key, target, decode_plan(run.stored_plan)
+
+
+def _is_reversed(progress: RunbookProgress, key: str, target: str) -> bool:
+    """Whether a later stage with the reverse action is done. That stage has no run if it needed no change."""
+    reversal = progress.reversals.get((key, target))
+    later_keys = list(dropwhile(lambda reached: reached != key, progress.reached_stages))[1:]
+    done = (find_task(progress, later) for later in later_keys if progress.stage_outcomes.get(later) == "done")
+    reversing = (task for task in done if task and reversal and task.stage.action == reversal.action)
+    return any(target in (*task.nodes, task.fill_placeholders(task.stage.on)) for task in reversing)
 
 
 def explain_reverted_change(
