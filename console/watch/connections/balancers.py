@@ -57,10 +57,11 @@ SETUP_TIMEOUT_S = 30.0
 LOG_WAIT_S = 4.0
 LOG_INTERVAL_S = 1.0
 """How long and how often access logs are read. After a silence, a log counts once two reads have found new lines."""
-LOG_RISK = "a release that passes its health check but fails requests is not noticed"
+LOG_RISK = "a release that passes its health check but fails requests can be missed"
 LOG_FIX = (
     "Set `access_log` in [[balancers]] to the log in which each server writes its requests, in the combined format "
-    "and without a buffer. If it is that log, repeat this test while the site has clients"
+    "and without a buffer. If it is that log, repeat this test while the site has clients. If you may not read a log, "
+    "see `watchkeeper config roles`"
 )
 LASTING_FIX = (
     "Grant what `watchkeeper config roles` prints. To leave the file alone, set `persist = false` in [safety] instead"
@@ -231,7 +232,7 @@ async def _check_logs(plugins: PluginInstances, port: BalancerPort, view: Balanc
     if view.health is not Health.UP:
         raise CheckSkipped(f"not tested: {view.reason}")
     if problem := view.facts.log_problem:
-        raise CheckWarned(f"clients are not counted, so {LOG_RISK}: {problem}", LOG_FIX)
+        raise CheckWarned(f"not all requests are counted, so {LOG_RISK}: {problem}", LOG_FIX)
     return "the log of each server in service shows requests"
 
 
