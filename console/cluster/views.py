@@ -226,7 +226,7 @@ class SizeView(Immutable, kw_only=True):
     irremovable_limits: tuple[str, ...] = ()
     """The fields of `size` that have no limit now, if a limit can later be changed but not removed."""
     definition: SizeDefinition | None = None
-    """The file from which the node is created again, if any. A resize is refused until that file has the new size."""
+    """The files from which the node gets its size again, if any. A resize is refused until they have the new size."""
     subject: str = ""
     """The name of the unit or container that has this size; empty for a whole machine."""
     new_limit_files: tuple[tuple[str, str], ...] = ()

@@ -1,10 +1,22 @@
 """The size of a systemd unit: its limits, read back from the kernel."""
 
 import math
+import shlex
 
 from msgspec.structs import replace
 
-from console.api import Context, Permission, Refused, Size, SizeView, Unclear, Use, parse_digits, run_together
+from console.api import (
+    Context,
+    Permission,
+    Refused,
+    Size,
+    SizeDefinition,
+    SizeView,
+    Unclear,
+    Use,
+    parse_digits,
+    run_together,
+)
 from console.internal_api import NamedService
 from plugins._shared.host.cgroups import (
     CgroupMeter,
@@ -18,16 +30,15 @@ from plugins._shared.host.facts import ReadError
 from plugins._shared.host.node_commands import make_node_runner
 from plugins._shared.host.sudo import SudoCommand, escape_regex
 
+from .drop_ins import PROPERTY_BY_FIELD, get_saved_path, read_definition
 from .units import UnitSettings, read_properties
 
 LIMIT_PROPERTIES = ("LoadState", "ActiveState", "ControlGroup", "MainPID", "MemoryMax", "CPUQuotaPerSecUSec")
-PROPERTY_BY_FIELD = {"memory_bytes": "MemoryMax", "cpus": "CPUQuota"}
+OPTIONAL_PROPERTIES = ("Id", "Names", "DropInPaths", "MemoryLimit")
+"""The deprecated MemoryLimit applies only while MemoryMax is `infinity`, whichever of them systemd reads later."""
 UNLIMITED_VALUE = "infinity"
 SECONDS_PER_UNIT = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "min": 60.0}
 """The parts of a systemd time span, such as `1min 30s`."""
-DROP_IN_DIR = "/etc/systemd/system.control"
-RUNTIME_DROP_IN_DIR = "/run/systemd/system.control"
-"""The directory in which `set-property` saves its settings."""
 LIMIT_ARGUMENTS_PATTERN = "( (MemoryMax|CPUQuota)=[a-z0-9.%]*)+"
 """A regular expression for the limits of any size; short enough for a message."""
 
@@ -50,6 +61,8 @@ class SystemdResizer:
         self._meter = CgroupMeter(self._commands)
         self._host_size = Size()
         """The size of the whole host, which applies to a unit without limits."""
+        self._deprecated_limit_bytes: int | None = None
+        """The unit's MemoryLimit, as last read."""
 
     def get_named_service(self) -> NamedService:
         return NamedService(plugin="systemd", name=self._unit)
@@ -59,10 +72,7 @@ class SystemdResizer:
         node = self._commands.node
         live = self._settings.live
         try:
-            unit, self._host_size = await run_together(
-                read_properties(self._commands, self._unit, LIMIT_PROPERTIES, ("Id", "DropInPaths")),
-                read_host_size(self._commands),
-            )
+            unit = await self._read_unit()
             if unit["ActiveState"] == "active" and unit["ControlGroup"]:
                 usage = await self._meter.read(unit["ControlGroup"])
                 if usage.used_memory_bytes is None:
@@ -70,7 +80,10 @@ class SystemdResizer:
             else:
                 usage = CgroupUsage(_parse_limits(unit), used_memory_bytes=0)
             size = get_effective_size(usage.limits, self._host_size)
-            forbidden = await self._commands.find_sudo_problem([self._make_argv(size)], self._args_pattern)
+            forbidden, definition = await run_together(
+                self._commands.find_sudo_problem([self._make_argv(size)], self._args_pattern),
+                self._read_definition(unit),
+            )
         except (ReadError, ValueError) as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         view = usage.to_view(node, self._host_size, live=live, forbidden=forbidden or "")
@@ -78,23 +91,37 @@ class SystemdResizer:
         unit_id = unit.get("Id", self._unit)
         paths = ((field, self._get_drop_in_path(unit_id, name)) for field, name in PROPERTY_BY_FIELD.items())
         new_files = tuple((field, path) for field, path in paths if path not in unit.get("DropInPaths", "").split())
-        return replace(view, subject=self._unit, new_limit_files=new_files)
+        return replace(view, subject=self._unit, new_limit_files=new_files, definition=definition)
+
+    async def _read_unit(self) -> dict[str, str]:
+        """Return the properties of the unit, and note what the arguments of a resize depend on. Raises ReadError."""
+        unit, self._host_size = await run_together(
+            read_properties(self._commands, self._unit, LIMIT_PROPERTIES, OPTIONAL_PROPERTIES),
+            read_host_size(self._commands),
+        )
+        self._deprecated_limit_bytes = parse_digits(unit.get("MemoryLimit", ""))
+        return unit
+
+    async def _read_definition(self, unit: dict[str, str]) -> SizeDefinition | None:
+        names = tuple(dict.fromkeys([unit.get("Id", self._unit), *shlex.split(unit.get("Names", ""))]))
+        unlimited = get_effective_size(Size(memory_bytes=self._deprecated_limit_bytes), self._host_size)
+        is_persistent = self._settings.persistent
+        return await read_definition(self._commands, names, unlimited, self._host_size, is_persistent=is_persistent)
 
     def _get_drop_in_path(self, unit: str, name: str) -> str:
-        return f"{DROP_IN_DIR if self._settings.persistent else RUNTIME_DROP_IN_DIR}/{unit}.d/50-{name}.conf"
+        return get_saved_path(unit, name, is_persistent=self._settings.persistent)
 
     async def resize(self, size: Size) -> None:
         """Change the size. Raises Refused with the error of systemd, or if the size was not saved; or Unclear."""
-        argv = self._make_argv(size)
         node = self._commands.node
         try:
-            unit = await read_properties(self._commands, self._unit, ("Id", *LIMIT_PROPERTIES))
-            before = get_effective_size(_parse_limits(unit), await read_host_size(self._commands))
+            unit = await self._read_unit()
+            before = get_effective_size(_parse_limits(unit), self._host_size)
         except (ReadError, ValueError) as problem:
             raise Refused(f"{node}: {problem}; nothing was changed") from None
-        await self._commands.change(argv)
+        await self._commands.change(self._make_argv(size))
         # systemd reports success even if it could not write its drop-in; such a limit is lost at the next reload.
-        if reason := await self._check_saved(unit["Id"], size):
+        if reason := await self._check_saved(unit.get("Id", self._unit), size):
             await self._commands.change(self._make_argv(before.only(size)))
             raise Refused(f"{node}: {reason}; the previous size was restored")
 
@@ -143,7 +170,8 @@ class SystemdResizer:
     def _format_limits(self, size: Size) -> list[str]:
         limits = []
         if size.memory_bytes is not None:
-            maximum = self._host_size.memory_bytes
+            # With `infinity`, the unit would get its MemoryLimit instead of the whole host.
+            maximum = None if self._deprecated_limit_bytes else self._host_size.memory_bytes
             limit = UNLIMITED_VALUE if maximum is not None and size.memory_bytes >= maximum else str(size.memory_bytes)
             limits.append(f"MemoryMax={limit}")
         if size.cpus is not None:
@@ -164,11 +192,9 @@ def _is_saved_as(value: str, saved: str) -> bool:
 
 
 def _parse_limits(unit: dict[str, str]) -> Size:
-    memory = unit["MemoryMax"]
+    memory_bytes = parse_digits(unit["MemoryMax"]) or parse_digits(unit.get("MemoryLimit", ""))
     quota = unit["CPUQuotaPerSecUSec"]
-    return Size(
-        cpus=None if quota in (UNLIMITED_VALUE, "") else _parse_seconds(quota), memory_bytes=parse_digits(memory)
-    )
+    return Size(cpus=None if quota in (UNLIMITED_VALUE, "") else _parse_seconds(quota), memory_bytes=memory_bytes)
 
 
 def _parse_seconds(text: str) -> float:

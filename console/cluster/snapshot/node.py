@@ -51,24 +51,33 @@ def format_size(size: Size, memory_suffix: str = " of memory", *, is_rounded: bo
 
 
 class SizeDefinition(Immutable, kw_only=True):
-    """The file from which a node is created again. A size that this file does not have is lost then."""
+    """The files from which a node gets its size again. A size that these files do not have is lost then."""
 
     place: str
     """Where the size is defined, such as `the service db in /srv/compose.yaml`."""
+    occasion: str = "when it is created again"
+    """When the node gets that size."""
+    fields: tuple[str, ...] = ("memory_bytes", "cpus")
+    """The fields of the size that are defined there. The others keep what a resize has set."""
     size: Size = Size()
     problem: str = ""
     """Why `size` is unknown."""
+    problem_fix: str = ""
+    """What to do about that problem; empty if the node can be created again by hand instead."""
     memory_setting: str = ""
     """What to write there, with `{}` for the number of bytes."""
     cpus_setting: str = ""
+    """What to write there, with `{}` for the number of CPUs, or `{percent}` for a hundred times that number."""
 
     def list_missing_settings(self, wanted: Size) -> list[str]:
         """What to write there so that this memory and these CPUs last."""
+        wanted = Size(**{name: getattr(wanted, name) for name in self.fields})
         settings = []
         if wanted.memory_bytes and wanted.memory_bytes != self.size.memory_bytes:
             settings.append(self.memory_setting.replace("{}", str(wanted.memory_bytes)))
         if wanted.cpus and not isclose(wanted.cpus, self.size.cpus or 0, rel_tol=1e-6):  # Compose has 32 bits for it
-            settings.append(self.cpus_setting.replace("{}", f"{wanted.cpus:g}"))
+            setting = self.cpus_setting.replace("{percent}", f"{wanted.cpus * 100:g}")
+            settings.append(setting.replace("{}", f"{wanted.cpus:g}"))
         return settings
 
 

@@ -147,7 +147,7 @@ def _check_size_known(node: Node) -> Check:
 
 
 def _check_definition(node: Node, wanted: Size) -> Iterator[Check]:
-    """Yield a failed check if the new size would not last when the node is created again.
+    """Yield a failed check if the new size would not last, because a file has another one.
 
     A member would then have its old memory, but its larger cache.
     """
@@ -157,11 +157,11 @@ def _check_definition(node: Node, wanted: Size) -> Iterator[Check]:
     fix = f"set {join_names(missing)} for {definition.place}"
     if definition.problem:
         actual = f"unknown: {definition.problem}"
-        fix = f"correct this and {fix}, or set that and create {node.name} again by hand"
+        fix = definition.problem_fix or f"correct this and {fix}, or set that and create {node.name} again by hand"
     else:
         actual = format_size(definition.size.only(wanted))
     yield Check(
-        name=f"size of {node.name} when it is created again",
+        name=f"size of {node.name} {definition.occasion}",
         ok=False,
         actual=actual,
         expected="the new size",

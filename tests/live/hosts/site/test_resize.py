@@ -110,6 +110,24 @@ async def test_memory_and_cache_go_down_and_up_and_agree_after_a_reboot(site: Si
     assert_unharmed(clients)
 
 
+async def test_a_limit_in_a_later_drop_in_is_refused_until_it_has_the_new_size(site: Site, member: str) -> None:
+    await prepare(site, member)
+    path = "/etc/systemd/system/mongod.service.d/override.conf"
+    script = f"mkdir -p {Path(path).parent}; printf '[Service]\\nMemoryMax=2G\\n' >{path}; systemctl daemon-reload"
+    site.lab.run(member, "sh", "-ec", script)
+    try:
+        refusals = await read_refusals(site, "resize", member, "--memory", "3GiB")
+        assert f"set `MemoryMax={3 * GIB}` in {path}:2" in refusals
+        site.lab.run(member, "sed", "-i", "s/2G/3G/", path)
+        await site.alice.run_action("resize", member, "--memory", "3GiB")
+        site.lab.run(member, "systemctl", "daemon-reload")
+        assert read_memory_and_cache(site, member) == (3 * GIB, GIB)
+        reboot(site, member)
+        assert read_memory_and_cache(site, member) == (3 * GIB, GIB)
+    finally:
+        site.lab.run(member, "sh", "-ec", f"rm {path}; systemctl daemon-reload")
+
+
 async def test_a_restart_keeps_the_cache_and_older_permissions_allow_what_is_harmless(site: Site, member: str) -> None:
     await prepare(site, member)
     live = site.alice.read(CLUSTER_FILE)
