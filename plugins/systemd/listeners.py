@@ -1,4 +1,4 @@
-"""Whether a program could open its sockets at boot. Its own test of the configuration opens none.
+"""Whether a program could open its sockets at boot. Its own test of the configuration does not show that.
 
 1. The folder of a socket, and HAProxy's chroot, must exist. One in /run must be created at boot.
 2. An IPv4 address must be the host's own, or `ip_nonlocal_bind` must be saved. A virtual address comes too late.
@@ -13,14 +13,17 @@ from contextlib import suppress
 from posixpath import dirname
 
 from console import api
-from plugins._shared.host.facts import SYSTEM_PATH, InterfaceAddresses, ReadError
+from plugins._shared.host.facts import InterfaceAddresses, ReadError
 from plugins._shared.host.needs import Need, find_unmet_needs, list_lost_folders
 from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.programs import APACHE, HAPROXY, NGINX
 from plugins._shared.host.scripts import load_script
+from plugins._shared.host.service_processes import Listener as OpenSocket
+from plugins._shared.host.service_processes import Listeners
 from plugins._shared.host.units import MatchingUnits
 
 from .configuration_check import UnitConfigurationTest, prepare_test
+from .lasting_sockets import drop_test_sockets
 
 SCRIPT = load_script(__file__, "listeners.sh")
 SAVED_SETTING_SCRIPT = load_script(__file__, "saved_nonlocal_bind.sh")
@@ -28,7 +31,6 @@ CLOSED_FILES_SCRIPT = 'IFS=; for file in $@; do [ ! -e "$file" ] || [ -r "$file"
 SETTING_PATTERN = re.compile(r"(bind|listen|stats\s+socket|chroot)[\s=]+(\S+)(.*)", re.IGNORECASE)
 ADDRESS_PATTERN = re.compile(r"(?:ipv4@)?(?:(\d+\.\d+\.\d+\.\d+|\*|):)?(\d+)")
 PATH_PATTERN = re.compile(r"(?:unix[:@])?(/[\w./@+-]+)")
-OPEN_SOCKET_PATTERN = re.compile(r"^LISTEN\s+\d+\s+\d+\s+([\d.]+|\*):(\d+)\s.*cgroup:\S*/(\S+\.service)", re.MULTILINE)
 ANY_ADDRESS = ("", "*", "0.0.0.0")
 WEB_UNITS = tuple(f"{name}.service" for program in (APACHE, HAPROXY, NGINX) for name in program.unit_patterns)
 
@@ -121,13 +123,14 @@ async def _find_port_fault(commands: CommandRunner, unit: str, own: Sequence[Lis
     if not own:
         return None
     sockets, units = await api.run_together(
-        commands.run(["sh", "-c", f"{SYSTEM_PATH}; exec ss -Hltne"]),
+        _read_open_sockets(commands),
         commands.read_fact(MatchingUnits((unit, *WEB_UNITS), ("Id", "ActiveState", "UnitFileState"))),
     )
-    if sockets.status or not units:
+    if sockets is None or not units:
         return api.Verification(None, "the ports of the other units cannot be listed", "install `ss` from iproute2")
     itself = units[0].get("Id")
-    others = [(name, Listener(ip, port)) for ip, port, name in OPEN_SOCKET_PATTERN.findall(sockets.stdout)]
+    taken = [each for each in sockets if each.unit != itself and any(map(_to_listener(each).overlaps, own))]
+    others = [(each.unit, _to_listener(each)) for each in await drop_test_sockets(commands, taken)]
     for each in units:
         if each.get("Id") != itself and each.get("UnitFileState") == "enabled" and each.get("ActiveState") != "active":
             others += [(each["Id"], listener) for listener in await read_listeners(commands, each["Id"])]
@@ -135,6 +138,19 @@ async def _find_port_fault(commands: CommandRunner, unit: str, own: Sequence[Lis
         if name != itself and any(map(other.overlaps, own)):
             return api.Verification(False, f"{name} also uses port {other.port}", f"change a port, or disable {name}")
     return None
+
+
+async def _read_open_sockets(commands: CommandRunner) -> list[OpenSocket] | None:
+    """Return the IPv4 sockets of all services; None if they cannot be listed."""
+    try:
+        sockets = await commands.read_fact(Listeners())
+    except ReadError:
+        return None
+    return [each for each in sockets if each.unit.endswith(".service") and ":" not in each.ip]
+
+
+def _to_listener(socket: OpenSocket) -> Listener:
+    return Listener(socket.ip, str(socket.port))
 
 
 async def read_listeners(commands: CommandRunner, unit: str) -> list[Listener]:

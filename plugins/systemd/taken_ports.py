@@ -1,4 +1,4 @@
-"""Whether another program has a port that a stopped unit needs. The test of a configuration opens no port.
+"""Whether another program has a port that a stopped unit needs. The test of a configuration passes then.
 
 The ports are those in the unit's own configuration, because a load balancer, and a server with several ports, have no
 `port` in the cluster file.
@@ -12,6 +12,7 @@ from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.programs import HAPROXY
 from plugins._shared.host.service_processes import Listeners
 
+from .lasting_sockets import drop_test_sockets
 from .listeners import Listener, read_listeners
 from .units import read_properties
 
@@ -39,12 +40,14 @@ async def find_taken_port(commands: CommandRunner, unit: str) -> TakenPort | Non
         if not is_starting and properties["SubState"] not in STATES_WITHOUT_PROCESS:
             return None
         needed, sockets = await api.run_together(read_listeners(commands, unit), commands.read_fact(Listeners()))
+        taken = []
         for socket in sockets:
-            owner = socket.cgroup.rpartition("/")[2]
             is_needed = any(map(Listener(socket.ip, str(socket.port)).overlaps, needed))
-            may_be_own = is_starting and not owner
-            if is_needed and not may_be_own and not _can_share_port(properties["Id"], owner):
-                return TakenPort(socket.port, owner)
+            may_be_own = is_starting and not socket.unit
+            if is_needed and not may_be_own and not _can_share_port(properties["Id"], socket.unit):
+                taken.append(socket)
+        if lasting := await drop_test_sockets(commands, taken):
+            return TakenPort(lasting[0].port, lasting[0].unit)
     return None
 
 

@@ -45,6 +45,13 @@ class Listener(Immutable):
     cgroup: str
     pids: frozenset[int]
     user_id: int = 0
+    inode: int = 0
+    """It differs from that of an earlier socket with the same address."""
+
+    @property
+    def unit(self) -> str:
+        """The unit that has opened it; empty without control groups version 2."""
+        return self.cgroup.rpartition("/")[2]
 
 
 class Listeners(Fact[list[Listener]]):
@@ -60,9 +67,17 @@ class Listeners(Fact[list[Listener]]):
             cgroup = re.search(r"\scgroup:(/\S*)", line)
             pids = frozenset(map(int, re.findall(r",pid=(\d{1,9}),", line)))
             user = re.search(r"\suid:(\d{1,10})", line)
+            inode = re.search(r"\sino:(\d{1,20})", line)
             if address:
-                user_id = int(user[1]) if user else 0
-                listeners.append(Listener(address[1], int(address[2]), cgroup[1] if cgroup else "", pids, user_id))
+                listener = Listener(
+                    ip=address[1],
+                    port=int(address[2]),
+                    cgroup=cgroup[1] if cgroup else "",
+                    pids=pids,
+                    user_id=int(user[1]) if user else 0,
+                    inode=int(inode[1]) if inode else 0,
+                )
+                listeners.append(listener)
         return listeners
 
 
