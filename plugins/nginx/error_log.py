@@ -2,10 +2,11 @@
 
 A server does not log a request at which it has crashed, and logs a success for an answer that nginx then rejects.
 
-1. An attempt has failed if nginx got no usable header. A later break is not counted: idle streams end in the same way.
-2. nginx repeats the request on another server, so its client is served, unless that is turned off, the header was
-   invalid, a POST may have reached the server, or the request has failed on every server.
+1. An attempt has failed if nginx got no complete answer. A timeout after the header does not count, because idle
+   streams end in that way.
+2. The client is served if `proxy_next_upstream` lets nginx repeat the request, and another server is left.
 3. The console's probes are no clients.
+4. Failures from before the first read are not counted. They only make a command wait for new ones.
 
 Example: a worker of app1 crashes at a GET and at a POST. app1 then has one retried request, and one failed request.
 """
@@ -14,16 +15,16 @@ import asyncio
 import math
 import re
 import time
-from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from datetime import UTC, datetime
 from functools import cache
 from typing import NamedTuple
 
 from console import api
 from console.internal_api import COUNTED_PROBE_AGENT, join_address
 from plugins._logs.clients.client_counter import START_PERIOD_S, SUDO_READ_INTERVAL_S, BalancerErrors
-from plugins._logs.clients.server_counter import MAX_READ_PAUSE_S
+from plugins._logs.clients.server_counter import MAX_SILENCE_S
 from plugins._logs.discovery import NodeScope
 from plugins._logs.files import FileSource
 from plugins._logs.host import LogHost
@@ -33,11 +34,11 @@ from plugins._shared.host.node_commands import CommandRunner
 from plugins._shared.host.programs import NGINX
 
 from .process import add_port
-from .routing import Routing
+from .routing import Retries, Routing
 
 ATTEMPT_PATTERN = re.compile(
     r"\] \d+#\d+: \*(?P<connection>\d+) [^\n]* while (?:(?P<unsent>connecting|SSL handshaking) to"
-    r"|sending request to|reading response header from) upstream, client: "
+    r"|sending request to|reading response header from|(?P<body>reading)) upstream, client: "
 )
 INVALID_ANSWER_PATTERN = re.compile(r"upstream sent (too big|invalid|duplicate|no valid)")
 UNREPEATED_METHODS = ("POST", "PATCH", "LOCK")
@@ -50,8 +51,8 @@ class Attempt(NamedTuple):
     """The number of the client's connection, and the method with the path."""
     address: str
     """That of the server. It is the name of the upstream if nginx has found no server to try."""
-    is_final: bool
-    """Whether nginx would not repeat the request, although another server is left."""
+    conditions: frozenset[str] | None
+    """The words that `proxy_next_upstream` needs to repeat the request; None if it cannot be repeated."""
 
 
 class ErrorLog:
@@ -66,6 +67,7 @@ class ErrorLog:
         self._task: asyncio.Task[None] | None = None
         self._first_s = math.inf
         self._started_s = -math.inf
+        self._counted_since: datetime | None = None
         self._positions: dict[str, str] = {}
         self._resolved: dict[str, set[str]] = {}
 
@@ -73,11 +75,11 @@ class ErrorLog:
         """Begin a read if one is due. It runs in the background, so that a slow log does not delay the view."""
         now_s = time.monotonic()
         self._first_s = min(self._first_s, now_s)
+        self.errors.may_have_begun |= self._task is None
         is_due = now_s - self._first_s < START_PERIOD_S or now_s - self._started_s >= SUDO_READ_INTERVAL_S
         if is_due and (self._task is None or self._task.done()):
             self._started_s = now_s
-            read = self._read(view, routing, min(now_s - self._first_s, MAX_READ_PAUSE_S))
-            self._task = self._tasks.start(f"reading the error log of {view.balancer}", read)
+            self._task = self._tasks.start(f"reading the error log of {view.balancer}", self._read(view, routing))
 
     async def close(self) -> None:
         await self._tasks.close()
@@ -87,33 +89,48 @@ class ErrorLog:
         scope = NodeScope(roles=("balancer",), units=self._units, named_files=files, only_program=NGINX.name)
         return NodeLogs(LogHost(self._commands.shell, self._commands.host), scope)
 
-    async def _read(self, view: api.BalancerView, routing: Routing, period_s: float) -> None:
-        """Add the new attempts to `errors`, unless they are older than the period."""
-        request = api.LogRequest(node=view.balancer, period_s=period_s, positions=self._positions, problems_only=True)
+    async def _read(self, view: api.BalancerView, routing: Routing) -> None:
+        """Add the new attempts to `errors`."""
+        is_first = self._counted_since is None
+        self._counted_since = self._counted_since or datetime.now(UTC)
+        request = api.LogRequest(
+            node=view.balancer, period_s=MAX_SILENCE_S, positions=self._positions, problems_only=True
+        )
         excerpts = await self._open_logs(routing.error_logs).read(request)
         self._positions = self._positions | {each.location: each.position for each in excerpts}
         unread = (f"{each.location or view.balancer}: {each.problem}" for each in excerpts if each.problem)
         problem = next(unread, "") if excerpts else f"no error log was found on {view.balancer}"
+        problem = f"`error_log` of {view.balancer} leaves them out" if routing.hides_errors else problem
         self.errors.problem = problem and f"the errors of nginx itself ({problem})"
-        attempts: Counter[Attempt] = Counter()
-        for excerpt in excerpts:  # nginx can write an entry into several logs
-            attempts |= Counter(_list_attempts(excerpt.entries))
+        attempts: list[Attempt] = []
+        for excerpt in excerpts:
+            known = set(attempts)  # nginx can write an entry into several logs
+            new_entries = (entry for entry in excerpt.entries if entry.at >= self._counted_since)
+            attempts += [attempt for attempt in _list_attempts(new_entries) if attempt not in known]
+        if is_first:
+            self.errors.may_have_begun = any(any(_list_attempts(excerpt.entries)) for excerpt in excerpts)
         if attempts:
             await self._count(attempts, view, routing)
 
-    async def _count(self, attempts: Counter[Attempt], view: api.BalancerView, routing: Routing) -> None:
+    async def _count(self, attempts: Sequence[Attempt], view: api.BalancerView, routing: Routing) -> None:
+        """Add the attempts to `errors`. A server is counted in its first backend."""
         entries = {address: entry for entry in reversed(view.servers) for address in await self._resolve(entry.address)}
-        tried: defaultdict[tuple[str, str], set[str]] = defaultdict(set)
-        for attempt, count in attempts.items():
-            if attempt.address in view.backends:
-                self.errors.by_backend[attempt.address] += api.Traffic(failed=count)
+        first_backends = {entry.server: entry.backend for entry in reversed(view.servers)}
+        counting_backends = {entry.backend: first_backends[entry.server] for entry in view.servers}
+        tried_by_request: dict[tuple[str, str], set[str]] = {}
+        for attempt in attempts:
+            tried = tried_by_request.pop(attempt.request, set())
+            if backend := counting_backends.get(attempt.address):
+                self.errors.by_backend[backend] += api.Traffic(failed=1)
             elif entry := entries.get(attempt.address):
-                tried[attempt.request].add(entry.server)
-                pool = (each for each in view.servers if each.backend == entry.backend)
-                is_last = all(each.server in tried[attempt.request] for each in pool if each.admin is api.Admin.READY)
-                has_failed = attempt.is_final or is_last or entry.backend in routing.upstreams_without_retries
-                outcome = api.Traffic(failed=count) if has_failed else api.Traffic(retried=count)
-                self.errors.by_server[entry.server] += outcome
+                # nginx tries no server twice, so the client has then sent the same request again.
+                tried = {entry.server} if entry.server in tried else tried | {entry.server}
+                retries = routing.retries_by_upstream.get(entry.backend, Retries())
+                if _is_repeated(attempt, retries, tried, _list_ready_servers(view, entry.backend)):
+                    tried_by_request[attempt.request] = tried
+                    self.errors.by_server[entry.server] += api.Traffic(retried=1)
+                else:
+                    self.errors.by_server[entry.server] += api.Traffic(failed=1)
 
     async def _resolve(self, address: str) -> set[str]:
         """Return the ways in which the log can name a server. It has the IP address where the file has a name."""
@@ -125,11 +142,31 @@ class ErrorLog:
         return {add_port(address), *self._resolved.get(address, ())}
 
 
-def _list_attempts(entries: Sequence[api.LogEntry]) -> Iterator[Attempt]:
+def _list_ready_servers(view: api.BalancerView, backend: str) -> list[str]:
+    return [entry.server for entry in view.servers if entry.backend == backend and entry.admin is api.Admin.READY]
+
+
+def _is_repeated(attempt: Attempt, retries: Retries, tried: set[str], ready: Sequence[str]) -> bool:
+    is_allowed = attempt.conditions is not None and attempt.conditions <= retries.conditions
+    return is_allowed and len(tried) < retries.max_tries and not tried.issuperset(ready)
+
+
+def _list_attempts(entries: Iterable[api.LogEntry]) -> Iterator[Attempt]:
     for entry in entries:
         is_error = entry.source == NGINX.name and entry.level in ("error", "fatal")
         match = ATTEMPT_PATTERN.search(entry.text) if is_error and entry.peer else None
-        if match and f'referrer: "{COUNTED_PROBE_AGENT}"' not in entry.text:
-            may_have_written = not match["unsent"] and entry.request.partition(" ")[0] in UNREPEATED_METHODS
-            is_final = may_have_written or bool(INVALID_ANSWER_PATTERN.match(entry.message))
-            yield Attempt((match["connection"], entry.request), entry.peer, is_final)
+        if match is None or f'referrer: "{COUNTED_PROBE_AGENT}"' in entry.text:
+            continue
+        cause = _name_cause(entry.message)
+        if match["body"] and cause == "timeout":
+            continue
+        may_have_written = not match["unsent"] and entry.request.partition(" ")[0] in UNREPEATED_METHODS
+        conditions = frozenset({cause, "non_idempotent"} if may_have_written else {cause})
+        yield Attempt((match["connection"], entry.request), entry.peer, None if match["body"] else conditions)
+
+
+def _name_cause(message: str) -> str:
+    """Return the word that `proxy_next_upstream` has for this failure."""
+    if message.startswith("upstream timed out"):
+        return "timeout"
+    return "invalid_header" if INVALID_ANSWER_PATTERN.match(message) else "error"

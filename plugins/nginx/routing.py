@@ -3,8 +3,9 @@
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from math import inf
 
-from console.api import Bypass, Immutable, Layout, node_at, split
+from console.api import Bypass, Immutable, Layout, node_at, parse_digits, split
 from plugins._shared.web_servers.nginx_blocks import Block, Pass, list_blocks, list_passes
 
 from .upstreams import DEFAULT_PORT, HTTPS_PORT, Upstream
@@ -15,8 +16,19 @@ RELEVANT_FILE_PATTERN = re.compile(
 """What a file must contain to be parsed. That skips long lists of addresses or redirects."""
 VARIABLE_TARGET_PATTERN = re.compile(r"(?:\w+://)?(\$\w+)")
 
+DEFAULT_RETRY_CONDITIONS = ("error", "timeout")
+LEVELS_ABOVE_ERROR = ("crit", "alert", "emerg")
+
 Endpoint = tuple[str, int | None]
 """The name of a node or else a host, and a port."""
+
+
+class Retries(Immutable, kw_only=True):
+    """When nginx repeats a failed request on another server."""
+
+    conditions: frozenset[str] = frozenset(DEFAULT_RETRY_CONDITIONS)
+    """The words of `proxy_next_upstream`."""
+    max_tries: float = inf
 
 
 class Routing(Immutable, kw_only=True):
@@ -27,8 +39,10 @@ class Routing(Immutable, kw_only=True):
     used_upstreams: frozenset[str] = frozenset()
     direct_passes: tuple[tuple[str, str], ...] = ()
     """The directive and the address of each `proxy_pass` or similar that names no upstream."""
-    upstreams_without_retries: frozenset[str] = frozenset()
-    """Those for which a failed request is not repeated on another server."""
+    retries_by_upstream: Mapping[str, Retries] = {}
+    """What holds for all directives that forward to that upstream."""
+    hides_errors: bool = False
+    """Whether the failures of some upstream are written to no log."""
     error_logs: tuple[str, ...] = ()
     """The absolute paths of the error logs of the blocks that forward requests."""
     shutdown_timeout: str = ""
@@ -52,7 +66,8 @@ def parse_routing(files: Mapping[str, str], upstreams: Collection[str]) -> Routi
         websocket_upstreams=frozenset(each.pool for each in passes if _passes_upgrades(each.block)),
         used_upstreams=frozenset(upstreams if "" in pools else pools),
         direct_passes=tuple(dict.fromkeys((each.directive, _get_address(each)) for each in direct)),
-        upstreams_without_retries=frozenset(each.pool for each in passes if not _has_retries(each)),
+        retries_by_upstream=_find_retries(passes),
+        hides_errors=any(_hides_errors(each.block) for each in passes if each.pool in upstreams),
         error_logs=tuple(dict.fromkeys(path for path in logs if path.startswith("/"))),
         shutdown_timeout=blocks[0].find_value("worker_shutdown_timeout"),
     )
@@ -109,10 +124,22 @@ def _resolve_variable(each: Pass, blocks: Sequence[Block]) -> Iterator[Pass]:
                 yield Pass(each.directive, each.target.replace(variable, words[-1], 1), each.block)
 
 
-def _has_retries(each: Pass) -> bool:
-    directive = each.directive.replace("_pass", "_next_upstream")
-    [conditions, *_] = each.block.find_arguments(directive) or [["error"]]
-    return "error" in conditions and each.block.find_value(f"{directive}_tries") != "1"
+def _find_retries(passes: Sequence[Pass]) -> dict[str, Retries]:
+    found: dict[str, Retries] = {}
+    for each in passes:
+        directive = each.directive.replace("_pass", "_next_upstream")
+        conditions = frozenset(next(iter(each.block.find_arguments(directive)), DEFAULT_RETRY_CONDITIONS))
+        max_tries = parse_digits(each.block.find_value(f"{directive}_tries")) or inf
+        others = found.get(each.pool, Retries(conditions=conditions))
+        found[each.pool] = Retries(
+            conditions=conditions & others.conditions, max_tries=min(max_tries, others.max_tries)
+        )
+    return found
+
+
+def _hides_errors(block: Block) -> bool:
+    logs = block.find_arguments("error_log")
+    return bool(logs) and all(words[0] == "/dev/null" or words[-1] in LEVELS_ABOVE_ERROR for words in logs)
 
 
 def _passes_upgrades(block: Block) -> bool:

@@ -17,10 +17,9 @@ MAX_CLEARING_WAIT_S = 30.0
 
 
 class ProbeFailures:
-    """The failures of the probes that worked when a run began."""
+    """The failures of the site's probes during a run. A probe that has never worked is no evidence."""
 
     def __init__(self, snapshot: Snapshot) -> None:
-        self._names = {probe.name for probe in snapshot.probes if not (probe.balancer or probe.failure)}
         self._failed_counts = {probe.name: probe.outcomes.failed for probe in snapshot.probes}
         self._failed_s = -inf
         self._failed_name = ""
@@ -38,4 +37,5 @@ class ProbeFailures:
         return f"Test requests to {self._failed_name} keep failing. `watchkeeper logs` may show the cause"
 
     def _has_failed_again(self, probe: Probe) -> bool:
-        return probe.name in self._names and probe.outcomes.failed > self._failed_counts[probe.name]
+        is_evidence = not probe.balancer and probe.outcomes.succeeded > 0
+        return is_evidence and probe.outcomes.failed > self._failed_counts.get(probe.name, 0)

@@ -228,7 +228,7 @@ def _count_stranded(entry: PoolMember) -> int:
 
 def _explain_missing_counters(balancer: Balancer) -> str:
     if balancer.facts.is_counted_in_logs:
-        return balancer.facts.log_problem or "those that reached no server"
+        return balancer.facts.log_problem or "those that no server has answered"
     if not balancer.is_managed:
         return "the load balancer is not managed"
     return f"{balancer.name} {'has no counters' if balancer.health is Health.UP else 'did not answer'}"

@@ -55,7 +55,9 @@ class BalancerErrors:
 
     by_server: defaultdict[str, api.Traffic] = field(default_factory=lambda: defaultdict(api.Traffic))
     by_backend: defaultdict[str, api.Traffic] = field(default_factory=lambda: defaultdict(api.Traffic))
-    """Those for which it has found no server."""
+    """Those for which it has found no server, by the backend in which those servers are counted."""
+    may_have_begun: bool = False
+    """Whether its log had failures right before the counting began, or has not been read yet."""
     problem: str = ""
     """What is not counted, and why."""
 
@@ -146,14 +148,18 @@ class ClientCounter:
         return SUDO_READ_INTERVAL_S if uses_sudo and age_s > START_PERIOD_S else READ_INTERVAL_S
 
     def _is_starting(self, reading: api.LogReading) -> bool:
-        """Whether a log is unread, or has recent clients of whom too few have been counted yet."""
+        """Whether a log is unread, or has recent clients or failures of which too few have been counted yet."""
         now_s = time.monotonic()
         if now_s - reading.first_s > START_PERIOD_S:
             return False
         counters = [self._counters[name] for name in self._reads]
         has_clients = any(counter.count_client_seconds(now_s - START_PERIOD_S, math.inf) for counter in counters)
         is_unread = any(counter.problem == UNREAD_PROBLEM for counter in counters)
-        return is_unread or (has_clients and reading.latest_s - reading.first_s < MIN_SAMPLE_S)
+        return (
+            is_unread
+            or self._errors.may_have_begun
+            or (has_clients and reading.latest_s - reading.first_s < MIN_SAMPLE_S)
+        )
 
     def _note_state(self, entry: api.PoolMember, view: api.BalancerView) -> None:
         """Note since when a server is ready. At the first view, that may be as late as the last reload."""
@@ -221,13 +227,13 @@ class ClientCounter:
         return any(peer.count_client_seconds(-math.inf, math.inf) for peer in peers if peer)
 
     def _make_route(self, backend: str, pool: Sequence[api.PoolMember]) -> api.BalancerRoute | None:
-        """Return the counters of a backend, or None if none of its logs is counted.
+        """Return the counters of a backend, or None if nothing is counted.
 
         If one log is missing, the backend's errors count, but its successes prove nothing.
         """
         names = self._names_by_backend[backend]
         names.update(entry.server for entry in pool if entry.server in self._counters)
-        if not any(map(self._find_counter, pool)):
+        if not (any(map(self._find_counter, pool)) or self._errors.count):
             return None
         totals = sum(map(self._sum_outcomes, names), self._errors.by_backend[backend])
         is_complete = not any(map(self._describe_gap, pool))

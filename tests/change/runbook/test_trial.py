@@ -31,6 +31,7 @@ RESTART = '{ name = "restart", action = "restart", on = "{target}" }'
 MAINT = '{ name = "out", action = "maint", on = "{target}" }'
 READY = '{ name = "in", action = "ready", on = "{target}" }'
 WAIT = '{ name = "wait", wait = "one primary", steady_s = 30 }'
+BAD_GATEWAY = api.ProbeReply(status=502, failure=api.ProbeFailure.ERROR, reason=api.Reason("HTTP 502"))
 MANUAL = '{ name = "work", manual = "Patch it." }'
 
 
@@ -260,9 +261,10 @@ async def test_refusals_that_stay_undecided_for_long_stop_a_run(
         assert ("refuse more requests than the site did before" in moments[-1].message) is (outcome == "stopped")
 
 
+@pytest.mark.parametrize("fails_at_start", [False, True])
 @pytest.mark.parametrize(("failure_count", "outcome"), [(1, "done"), (inf, "incomplete")])
 async def test_a_run_is_not_done_while_probes_fail_now_and_then(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, failure_count: float, outcome: str
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, failure_count: float, outcome: str, fails_at_start: bool
 ) -> None:
     failure_times_s: list[float] = []
 
@@ -270,7 +272,9 @@ async def test_a_run_is_not_done_while_probes_fail_now_and_then(
         is_due = len(failure_times_s) < failure_count and time.monotonic() - max(failure_times_s, default=-inf) > 7
         if is_due and run and "app3" in run.progress.changed_at_by_target:
             failure_times_s.append(time.monotonic())
-            return api.ProbeReply(status=502, failure=api.ProbeFailure.ERROR, reason=api.Reason("HTTP 502"))
+            return BAD_GATEWAY
+        if fails_at_start and not run:
+            return BAD_GATEWAY
         return api.ProbeReply(status=200, latency_ms=1.0)
 
     monkeypatch.setattr(MemoryProbe, "look_at", look)

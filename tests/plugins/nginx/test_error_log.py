@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Sequence
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -25,6 +25,7 @@ ANSWERS = {
     "good": b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n",
     "large header": b"HTTP/1.1 200 OK\r\nX: " + b"x" * 20_000 + b"\r\n\r\n",
     "crash": b"",
+    "cut": b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf",
 }
 
 
@@ -37,8 +38,12 @@ class Site:
 
     async def send(self, method: str, count: int, headers: dict[str, str] | None = None) -> int:
         """Returns how many of the requests have failed."""
+        served_count = 0
         async with httpx.AsyncClient(headers=headers) as client:
-            return sum([(await client.request(method, self.url)).is_error for _ in range(count)])
+            for _ in range(count):
+                with suppress(httpx.RemoteProtocolError):
+                    served_count += (await client.request(method, self.url)).is_success
+        return count - served_count
 
     async def read_counts(self, problem_count: int) -> api.BalancerView:
         def is_counted(view: api.BalancerView) -> bool:
@@ -80,6 +85,8 @@ async def open_site(folder: Path, edits: Sequence[tuple[str, str]] = ()) -> Asyn
 
 NEVER_SKIPPED = ("max_fails=2", "max_fails=0")
 NO_RETRIES = ("access_log off;", "access_log off; proxy_next_upstream off;")
+TWO_TRIES = ("access_log off;", "access_log off; proxy_next_upstream_tries 2;")
+ALL_RETRIES = ("access_log off;", "access_log off; proxy_next_upstream error invalid_header non_idempotent;")
 HOST_NAMES = ("server 127.0.0.1", "server localhost")
 
 
@@ -90,6 +97,8 @@ HOST_NAMES = ("server 127.0.0.1", "server localhost")
         ("crash", "GET", [], True),
         ("crash", "GET", [NO_RETRIES], False),
         ("large header", "GET", [], False),
+        ("large header", "POST", [ALL_RETRIES], True),
+        ("cut", "GET", [], False),
     ],
 )
 async def test_a_failure_that_its_server_has_not_logged_is_counted(
@@ -107,7 +116,7 @@ async def test_a_failure_that_its_server_has_not_logged_is_counted(
     assert counts == [(0, 0), (failed_count, attempt_count - failed_count), (0, 0)]
 
 
-@pytest.mark.parametrize("edits", [[], [NEVER_SKIPPED], [NEVER_SKIPPED, HOST_NAMES]])
+@pytest.mark.parametrize("edits", [[], [NEVER_SKIPPED], [NEVER_SKIPPED, HOST_NAMES], [NEVER_SKIPPED, TWO_TRIES]])
 async def test_a_request_that_fails_on_all_servers_is_one_failure(tmp_path: Path, edits: list[tuple[str, str]]) -> None:
     async with open_site(tmp_path, edits) as site:
         site.faults.update(dict.fromkeys(NAMES, "crash"))
@@ -122,3 +131,9 @@ async def test_a_missing_error_log_is_reported(tmp_path: Path) -> None:
         site.error_log.mkdir()
         view = await poll_until(site.nginx.look, lambda view: view.facts.log_problem, "the problem is reported")
     assert view.facts.log_problem.startswith("the errors of nginx itself (")
+
+
+async def test_an_error_log_without_the_errors_is_reported(tmp_path: Path) -> None:
+    async with open_site(tmp_path, [("error.log;", "error.log crit;")]) as site:
+        view = await poll_until(site.nginx.look, lambda view: view.facts.log_problem, "the problem is reported")
+    assert view.facts.log_problem == "the errors of nginx itself (`error_log` of lb1 leaves them out)"

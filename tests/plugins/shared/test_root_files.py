@@ -125,11 +125,13 @@ async def test_a_link_is_replaced_and_not_written_through(files: RootFiles, fold
     assert (folder / "key").readlink() == Path("other")
 
 
-async def test_no_user_can_lead_a_write_into_the_folder_of_another(files: RootFiles, folder: Path) -> None:
+@pytest.mark.parametrize("name", ["link", "own"])
+async def test_no_user_can_lead_a_write_into_the_folder_of_another(files: RootFiles, folder: Path, name: str) -> None:
     (folder / "real").mkdir()
     (folder / "link").symlink_to("real")
     os.lchown(folder / "link", USER_ID, -1)
-    needed = NeededFile(path=f"{folder}/link/new/key", owner="root", mode="600", backup_number=1)
+    (folder / "own").symlink_to("link")
+    needed = NeededFile(path=f"{folder}/{name}/new/key", owner="root", mode="600", backup_number=1)
     for call in (
         lambda: files.examine(needed.path, ""),
         lambda: files.place(needed, KEY),
