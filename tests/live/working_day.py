@@ -110,7 +110,7 @@ class Console(Terminal):
             if reboot:
                 self.type(SHIFT_TAB + BACKSPACE)
                 self.wait_for("command +runs as root")
-            self.type(CTRL_O + TAB * 4)
+            self.type(CTRL_O + TAB * 5)
             self._fill_in("balancers", "all")
             self.read_during(time.sleep, 1.0)  # until the former dry run is gone
             self.wait_for("(?s)at worst.*To start")
