@@ -447,6 +447,8 @@ class Console(FailSafeApp):
         self.live_feed.start_recording()
         self._ask_for_refused_secrets(session.snapshot)
         gc.set_threshold(GC_THRESHOLD)
+        if not self.is_headless:
+            gc.freeze()  # later collections then leave out the modules, and take far less time
         if self._saves_last_state:
             self._save_last_state()
         if self.live_feed.interrupted_notices and not isinstance(self.screen, Dashboard):  # which lists them

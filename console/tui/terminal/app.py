@@ -4,6 +4,7 @@ import asyncio
 import base64
 import codecs
 import errno
+import gc
 import os
 import select
 import signal
@@ -30,7 +31,7 @@ from console.base.system.tasks import TaskOwner
 from console.tui.terminal.foreground import run_in_foreground, wait_for_enter
 from console.tui.terminal.framebuffer import FrameBuffer
 from console.tui.terminal.glyphs import CharacterSet
-from console.tui.terminal.internals import CompositorUpdate
+from console.tui.terminal.internals import CompositorUpdate, forget_removed_widgets
 from console.tui.terminal.keys import InputQueue, KeyParser
 from console.tui.terminal.safety import HIGHLIGHT_THEME_VARIABLES, CharacterFilter, NoColourFilter
 
@@ -38,6 +39,8 @@ MAX_PENDING_WRITES = 6
 """Writes that may be pending before frames are skipped: two frames of three writes each."""
 FRAME_RETRY_DELAY_S = 0.2
 """How long to wait before the next frame for a slow terminal."""
+COLLECTION_DELAY_S = 30.0
+"""The time from the closing of a screen to a full garbage collection, which Python itself starts about once an hour."""
 GNU_SCREEN_CHUNK_SIZE = 250
 """The longest sequence that GNU screen passes on, in characters."""
 INPUT_TIMEOUT_S = 0.1
@@ -193,6 +196,7 @@ class TerminalApp(App[int]):
         """The characters that the terminal can show; set before the first frame."""
         self.input_queue = InputQueue(self)
         self._skipped_frame = False
+        self._collection_timer: Timer | None = None
         self._cached_filters: dict[tuple[str, CharacterSet], list[LineFilter]] = {}
 
     async def _process_messages(self, *arguments: Any, **options: Any) -> None:
@@ -261,6 +265,18 @@ class TerminalApp(App[int]):
         """
         is_opaque = self._screen_stack and self._screen_stack[-1].styles.background.a == 1
         return [] if is_opaque else super()._background_screens
+
+    async def _replace_screen(self, screen: Screen[Any]) -> Screen[Any]:
+        """Remove a closed screen, and free its memory soon."""
+        await super()._replace_screen(screen)
+        forget_removed_widgets()
+        if self._collection_timer is None and not self.is_headless:
+            self._collection_timer = self.set_timer(COLLECTION_DELAY_S, self._collect_garbage)
+        return screen
+
+    def _collect_garbage(self) -> None:
+        self._collection_timer = None
+        gc.collect()
 
     def action_redraw(self) -> None:
         """Redraw the whole screen."""

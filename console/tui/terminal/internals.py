@@ -3,6 +3,7 @@
 from textual._compositor import ChopsUpdate, CompositorUpdate, LayoutUpdate
 from textual._context import active_message_pump
 from textual._queue import Queue
+from textual._styles_cache import StylesCache
 from textual._xterm_parser import XTermParser
 from textual.keys import _character_to_key as character_to_key
 from textual.message import Message
@@ -15,8 +16,14 @@ __all__ = [
     "XTermParser",
     "active_message_pump",
     "character_to_key",
+    "forget_removed_widgets",
     "is_idle",
 ]
+
+
+def forget_removed_widgets() -> None:
+    """Empty a cache of colours, whose keys keep the drawn lines of up to a thousand widgets in memory."""
+    StylesCache.get_inner_outer.cache_clear()
 
 
 def is_idle(node: MessagePump) -> bool:
