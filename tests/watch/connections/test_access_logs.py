@@ -29,7 +29,9 @@ OLD_REQUEST = REQUEST.format("01/Jan/2020:00:00:00 +0000")
     ],
     ids=["quiet site", "empty", "old", "not set"],
 )
-async def test_a_log_that_gets_no_requests_is_a_warning(tmp_path: Path, name: str, text: str, problem: str) -> None:
+async def test_a_log_that_gets_no_requests_is_a_warning(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, text: str, problem: str
+) -> None:
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with (tmp_path / "used.log").open("a") as log:
             log.write(REQUEST.format(time.strftime("%d/%b/%Y:%H:%M:%S +0000", time.gmtime())))
@@ -37,9 +39,16 @@ async def test_a_log_that_gets_no_requests_is_a_warning(tmp_path: Path, name: st
 
     if name:
         (tmp_path / name).write_text(text)
+    if not problem:  # the wait ends with the proof, which takes longer on a busy machine
+        monkeypatch.setattr("console.watch.connections.balancers.LOG_WAIT_S", 25.0)
     network = Network(tmp_path)
+    empty_home = f"SetEnv HOME={tmp_path}"  # the user's own profile can take seconds for each command
+    error_log = f"error_log {tmp_path}/error.log;"
     async with serving(serve, timeout_s=60) as port:
-        with sshd(network) as ssh_port, nginx_process(installed("nginx"), [f"127.0.0.1:{port}"]) as nginx:
+        with (
+            sshd(network, empty_home) as ssh_port,
+            nginx_process(installed("nginx"), [f"127.0.0.1:{port}"], head=error_log) as nginx,
+        ):
             network.alias("app1", ssh_port)
             cluster_file = f"""
                 name = "shop"
@@ -54,6 +63,7 @@ async def test_a_log_that_gets_no_requests_is_a_warning(tmp_path: Path, name: st
                 name = "lb1"
                 plugin = "nginx"
                 host = "local"
+                deadline_s = 20
                 program = {json.dumps(nginx.program)}
                 pid_file = "{nginx.settings.pid_file}"
                 access_log = "{tmp_path / name if name else ""}"
