@@ -11,7 +11,7 @@ from plugins._shared.web_servers.nginx_blocks import Block, Pass, list_blocks, l
 from .upstreams import DEFAULT_PORT, HTTPS_PORT, Upstream
 
 RELEVANT_FILE_PATTERN = re.compile(
-    r"stream|_pass|include|upgrade|worker_shutdown_timeout|error_log|_next_upstream|\bmap\b|\bset\b", re.IGNORECASE
+    r"stream|_pass|include|upgrade|worker_shutdown_timeout|error_log|\bmap\b|\bset\b", re.IGNORECASE
 )
 """What a file must contain to be parsed. That skips long lists of addresses or redirects."""
 VARIABLE_TARGET_PATTERN = re.compile(r"(?:\w+://)?(\$\w+)")

@@ -644,8 +644,10 @@ class StageRunner:
             async for event in self._follow_change(task, target, run, is_new=False):
                 yield event
         except StageError:
+            if not self._progress.is_rolling_back:
+                raise
             has_succeeded = self._list_begun_commands(task, target)[0].verified_step_count == len(plan.steps)
-            if not (self._progress.is_rolling_back and has_succeeded):
+            if not has_succeeded:
                 raise
             # Failing clients are the reason for a rollback, and must not hold it up.
             await self.close_commands("its runbook is rolled back")
